@@ -18,28 +18,28 @@ export const inLeases: MutantsByName = {
   },
   "split-forgets-promises": {
     what: "the peer that a split creates forgets the promises of the uninitialised peer that it replaces",
-    workload: "leases/regions",
+    workload: "scenario/lease/split-keeps-promise",
     in: "makeChild",
     from: "voteQuietTicks, promises: uninitialized?.raft.promises",
     to: "voteQuietTicks: 0"
   },
   "vote-in-own-term": {
     what: "a voter breaks its promise if a late response has already raised its term to that of the vote request",
-    workload: "leases/five-voters",
+    workload: "scenario/lease/vote-in-own-term",
     in: "onVoteRequest",
     from: "if (isEarly && !isCampaignTransfer(m.context)) return",
     also: [{ in: "onVoteRequest", from: "context: isEarly ? m.context : emptyBytes" }]
   },
   "role-change-forgets-round": {
     what: "a peer that has asked for pre-votes forgets the last heartbeat round, and obeys a late TimeoutNow",
-    workload: "leases/three-voters",
+    workload: "scenario/lease/late-timeout-now",
     in: "Raft.becomePreCandidate",
     from: 'const isFirst = this.role.kind === "follower"',
     to: 'const isFirst = this.role.kind === "follower"; this.promises.round = 0'
   },
   "restart-forgets-round": {
     what: "a restarted peer obeys a late TimeoutNow, and wins without an answer of the old leader",
-    workload: "leases/three-voters",
+    workload: "scenario/lease/late-timeout-now-after-restart",
     in: "onTimeoutNow",
     from: 'isOvertaken === "unknown" ? m.from : 0',
     to: "0"

@@ -18,5 +18,9 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   elections: [1],
   splits: [1],
   merges: [1],
-  membership: [1]
+  membership: [1],
+  "leases/three-voters": [1, 2],
+  "leases/five-voters": [1, 2],
+  "leases/regions": [1, 2],
+  "leases/schedulers": [1, 2]
 }

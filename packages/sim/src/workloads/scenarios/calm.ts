@@ -19,6 +19,8 @@ export interface CalmChange {
   readonly thinkMs?: number
   readonly swaps?: boolean
   /** As in `RunOptions`. */
+  readonly checksLeases?: boolean
+  /** As in `RunOptions`. */
   readonly wander?: number
   readonly store?: Partial<StoreConfig>
   readonly scheduler?: Partial<SchedulerConfig>
@@ -44,6 +46,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     stores: change.stores ?? 3,
     ...(change.storeRecords && { storeRecords: change.storeRecords }),
     storeKinds: change.storeKinds ?? drawStoreKinds(seed),
+    checksLeases: change.checksLeases ?? false,
     clients: 0,
     keys: change.keys ?? 3,
     troubleMs: 0,

@@ -13,6 +13,9 @@ import { olderCopies } from "./damage/olderCopies.ts"
 import { replacement } from "./damage/replacement.ts"
 import { twoReplicas } from "./damage/twoReplicas.ts"
 import { failover } from "./group/failover.ts"
+import { clocks } from "./leases/clocks.ts"
+import { lifecycle } from "./leases/lifecycle.ts"
+import { promises } from "./leases/promises.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
@@ -129,7 +132,10 @@ const files = [
   waitingReaders,
   hotRows,
   rerunLocks,
-  largeRerunLocks
+  largeRerunLocks,
+  promises,
+  lifecycle,
+  clocks
 ]
 /**
  * Scenarios for mistakes that similar systems have made. Their names begin with `weak/`, and they run with

@@ -1,0 +1,31 @@
+/** Each planted bug of inLeases.ts makes its scenario fail, and for the expected reason. */
+import { expect, test } from "bun:test"
+import { inLeases } from "../../src/mutants/inLeases.ts"
+import { run } from "./runSim.ts"
+
+const finders: ReadonlyArray<readonly [mutant: string, scenario: string, says: string]> = [
+  ["removed-peer-serves", "removed-replica", "without its row"],
+  ["second-split-hides-first", "second-split", "some of its keys belong to"],
+  ["split-forgets-promises", "split-keeps-promise", "although it has promised"],
+  ["vote-in-own-term", "vote-in-own-term", "although it has promised"],
+  ["role-change-forgets-round", "late-timeout-now", "another peer was elected"],
+  ["restart-forgets-round", "late-timeout-now-after-restart", "another peer was elected"],
+  ["lease-outlives-suspension", "suspended-leader", "another peer was elected"],
+  ["timestamps-after-suspension", "suspended-scheduler", "would issue timestamps"],
+  ["clock-step-ends-lease-for-good", "clock-steps", "the leader has no lease"],
+  ["follower-wakes-alone", "requests-to-sleeping-followers", "a follower answered"]
+]
+
+test.each(finders)(
+  "%s is found by scenario/lease/%s",
+  (mutant, scenario, says) => {
+    const { exitCode, out } = run("--seed", "1", "--workload", `scenario/lease/${scenario}`, "--mutant", mutant)
+    expect(out).toContain(says)
+    expect(exitCode).toBe(1)
+  },
+  120_000
+)
+
+test("every planted bug has a scenario", () => {
+  expect(finders.map(([mutant]) => mutant)).toEqual(Object.keys(inLeases))
+})
