@@ -13,7 +13,11 @@ test("a suspension stops the monotonic clock and the timers of a machine, but no
   const host = new Host(world, "host")
   const guest = new Host(world, "guest", host)
   const wokeAtMs = []
-  for (const one of [host, guest]) start(one, Effect.map(Effect.sleep(100), () => wokeAtMs.push(world.nowMs)))
+  for (const one of [host, guest])
+    start(
+      one,
+      Effect.map(Effect.sleep(100), () => wokeAtMs.push(world.nowMs))
+    )
   const wallMs = host.wallMs()
   world.run(30)
   const wake = guest.suspend()
@@ -35,7 +39,8 @@ test.each([
   start(to, Effect.void)
   const arrived = []
   network.cut(from, to)
-  for (const n of [1, 2]) network.send({ from, to, label: "", mark: 0, kind: "datagram", deliver: () => arrived.push(n) })
+  for (const n of [1, 2])
+    network.send({ from, to, label: "", mark: 0, kind: "datagram", deliver: () => arrived.push(n) })
   world.run(100)
   expect(arrived).toEqual([])
   network.heal()
@@ -56,7 +61,10 @@ test.each([
   const key = Uint8Array.of(1)
   const exists = []
   const runAndKill = (use) => {
-    start(host, Effect.flatMap(disk.open(host), ({ engine }) => use(engine)))
+    start(
+      host,
+      Effect.flatMap(disk.open(host), ({ engine }) => use(engine))
+    )
     world.run(world.nowMs + 10)
     host.kill()
   }

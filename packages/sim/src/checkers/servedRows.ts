@@ -20,11 +20,14 @@ export const checkServedRows = (run: Run, names: ReadonlyArray<string>): void =>
   const client = run.client("markers")
   for (const name of names) {
     let isWritten = false
-    while (!isWritten) isWritten = run.wait<boolean>(`put ${name}`, (done) => client.put(name, ({ type }) => done(type === "done")))
+    while (!isWritten)
+      isWritten = run.wait<boolean>(`put ${name}`, (done) => client.put(name, ({ type }) => done(type === "done")))
   }
   const [first, ...others] = cluster.knownRegions()
   run.assert(first !== undefined && others.length === 0, "the markers must be written before the first split")
-  const writtenIndex = Math.max(...cluster.stores.map(({ running }) => running?.router.region(first.id)?.lastIndex ?? 0))
+  const writtenIndex = Math.max(
+    ...cluster.stores.map(({ running }) => running?.router.region(first.id)?.lastIndex ?? 0)
+  )
   const markers = names.map((name) => new TextEncoder().encode(name))
   const known = new Map<SimStore, Missing>()
 
@@ -48,7 +51,9 @@ export const checkServedRows = (run: Run, names: ReadonlyArray<string>): void =>
         if (region.id === first.id && (running.handle.peers.get(region.id)?.appliedIndex ?? 0) < writtenIndex) continue
         const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
         if (answersWithoutRow(running, { header, keys: [key], replicaRead: true, isLocal: true }, key))
-          world.fail(`${host.name} would serve ${formatRegion(region)} without its row ${new TextDecoder().decode(key)}`)
+          world.fail(
+            `${host.name} would serve ${formatRegion(region)} without its row ${new TextDecoder().decode(key)}`
+          )
       }
     }
   })

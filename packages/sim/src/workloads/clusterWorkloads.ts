@@ -31,9 +31,14 @@ import { serializable } from "./serializable.ts"
 import { ttl } from "./ttl.ts"
 import { watch } from "./watch.ts"
 
+const checkingLeases = (workload: Workload): Workload => ({
+  ...workload,
+  options: (seed) => ({ ...workload.options(seed), checksLeases: true })
+})
+
 export const clusterWorkloads: ReadonlyArray<Workload> = [
-  mix,
-  small,
+  checkingLeases(mix),
+  checkingLeases(small),
   lifecycle,
   changes,
   raw,
@@ -46,10 +51,10 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   lookups,
   watch,
   dual,
-  reads,
-  elections,
-  splits,
-  merges,
+  checkingLeases(reads),
+  checkingLeases(elections),
+  checkingLeases(splits),
+  checkingLeases(merges),
   snapshots,
   membership,
   swaps,

@@ -8,8 +8,8 @@
  * VotePromises.ts covers ordinary elections before they are won. Only outdated leaders are asked for their lease,
  * which keeps the check cheap.
  */
-import type { StoreEvent } from "@reefkv/core"
-import type { Checker, Cluster, SimStore } from "@reefkv/sim-world/internal"
+import type { ReadDone, StoreEvent } from "@reefkv/core"
+import type { Checker, Cluster, RunningStore, SimStore } from "@reefkv/sim-world/internal"
 import { compareBytes, epochOf, formatRegion, type metapb, overlaps } from "@reefkv/wire"
 
 /** A leader that must not read `key` by its lease. */
@@ -47,7 +47,7 @@ export class StoreLeases implements Checker {
     this.hasChanged = false
     for (const { key, region, store, term, why } of this.outdated) {
       // A paused store is asked in the step that resumes it.
-      const read = store.host.paused ? undefined : store.running?.router.readNow(key)
+      const read = store.host.paused || store.running === undefined ? undefined : readByLease(store.running, key)
       if (read?.region !== region || read.term !== term) continue
       this.cluster.world.fail(`${store.host.name} has a lease for ${formatRegion(region)} in term ${term}, but ${why}`)
     }
@@ -80,4 +80,12 @@ export class StoreLeases implements Checker {
     }
     return found
   }
+}
+
+/** Restores the lease clock afterwards, because a reading could notice a jump that the store itself would miss. */
+const readByLease = ({ handle: { leaseClock }, router }: RunningStore, key: Uint8Array): ReadDone | undefined => {
+  const before = { ...leaseClock }
+  const read = router.readNow(key)
+  Object.assign(leaseClock, before)
+  return read
 }

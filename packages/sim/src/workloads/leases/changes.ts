@@ -1,6 +1,15 @@
 /** Changes of leaders, ranges and members. They go directly to the leader of the target's region, or of the group. */
 import type { AdminRequest, RequestHeader } from "@reefkv/core"
-import { encodeMemcomparable, epochOf, equalBytes, eraftpb, keyInRange, metapb, raft_cmdpb, whyNotMergeable } from "@reefkv/wire"
+import {
+  encodeMemcomparable,
+  epochOf,
+  equalBytes,
+  eraftpb,
+  keyInRange,
+  metapb,
+  raft_cmdpb,
+  whyNotMergeable
+} from "@reefkv/wire"
 import { Effect } from "effect"
 import { keyName } from "../KvClient.ts"
 import type { Action, Stir } from "./Stir.ts"
@@ -49,7 +58,8 @@ const split: Action = (stir) =>
 export const changes = {
   transfer: (stir) => {
     const { cluster, regionId, rng } = stir
-    if (regionId !== undefined) return atLeader(stir, ({ peers }) => ({ type: "transferLeader", peer: rng.pick(peers) }))
+    if (regionId !== undefined)
+      return atLeader(stir, ({ peers }) => ({ type: "transferLeader", peer: rng.pick(peers) }))
     const to = cluster.group && rng.pick(cluster.group.members).running?.view.self.id
     cluster.group?.leader.run((running) => running.transferLeader(to))
   },
@@ -73,7 +83,10 @@ export const changes = {
         if (free.length === 0) return undefined
         const isVoter = rng.chance(0.7)
         const role = isVoter ? metapb.PeerRole.Voter : metapb.PeerRole.Learner
-        return changePeer(isVoter ? AddNode : AddLearnerNode, metapb.Peer.create({ id, storeId: rng.pick(free).storeId, role }))
+        return changePeer(
+          isVoter ? AddNode : AddLearnerNode,
+          metapb.Peer.create({ id, storeId: rng.pick(free).storeId, role })
+        )
       })
     cluster.scheduler.ask((scheduler) => Effect.map(scheduler.allocId(1), add))
   },
@@ -90,7 +103,9 @@ export const changes = {
     const key = Uint8Array.of(...status.region.startKey, 0)
     const commands = [{ type: "put", cf: "default", key, value: new Uint8Array(300) } as const]
     for (let i = rng.between(5, 30); i > 0; i--) {
-      cluster.world.after(i, store.host, () => store.running?.router.write({ header: headerOf(status.region), commands }, () => {}))
+      cluster.world.after(i, store.host, () =>
+        store.running?.router.write({ header: headerOf(status.region), commands }, () => {})
+      )
     }
   }
 } satisfies Readonly<Record<string, Action>>

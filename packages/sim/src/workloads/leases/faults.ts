@@ -12,7 +12,11 @@ const suspensionMax = 4
 const clockGap = 4
 
 /** Stalls both directions, or one, between the target and these hosts. Half of the stalls affect only its region. */
-const stallLinks = ({ endAfter, late, process: { host }, regionId, rng }: Stir, others: ReadonlyArray<Host>, max: number) => {
+const stallLinks = (
+  { endAfter, late, process: { host }, regionId, rng }: Stir,
+  others: ReadonlyArray<Host>,
+  max: number
+) => {
   const direction = rng.pick(["in", "out", "both", "both"] as const)
   const onlyRegion = rng.chance(0.5) ? regionId : undefined
   const end = late.stall(
@@ -39,7 +43,12 @@ export const leaseFaults = {
       cluster.world.after(rng.pick([0, 5, 50]) * rng.double(), undefined, () => late.replay(process.host))
   },
   stallLink: (stir) => stallLinks(stir, [stir.rng.pick(stir.others)], 8),
-  stallLinks: (stir) => stallLinks(stir, stir.others.filter(() => stir.rng.chance(0.7)), 4),
+  stallLinks: (stir) =>
+    stallLinks(
+      stir,
+      stir.others.filter(() => stir.rng.chance(0.7)),
+      4
+    ),
   /** Delays or drops some kinds of messages. Among other things, this makes leader transfers and elections fail. */
   stallKinds: ({ endAfter, late, others, process: { host }, rng }) => {
     const isStalled = new Map<number, boolean>()

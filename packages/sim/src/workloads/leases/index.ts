@@ -40,7 +40,11 @@ const draw = (seed: number, { faultEveryMs, members, stores, voters }: Shape): R
     admin: [],
     mergeEveryMs: undefined,
     groupTrouble: undefined,
-    group: group && { ...group, spares: 0, member: { ...group.member, replica: { ...group.member.replica, ...lease } } },
+    group: group && {
+      ...group,
+      spares: 0,
+      member: { ...group.member, replica: { ...group.member.replica, ...lease } }
+    },
     network: { ...drawn.network, loss: 0 },
     store: {
       ...drawn.store,

@@ -87,7 +87,9 @@ export const beginStirring = (run: Run, weights: Weights, aim: "stores" | "sched
     if (rng.chance(chance)) world.after(0, undefined, () => act("replay", target()))
     if (followUps === 0 || !rng.chance(chance)) return
     followUps--
-    world.after(rng.pick([0, 0.02, 0.3]) * electionMs * rng.double(), undefined, () => act(rng.weighted(chosen), target()))
+    world.after(rng.pick([0, 0.02, 0.3]) * electionMs * rng.double(), undefined, () =>
+      act(rng.weighted(chosen), target())
+    )
   }
 
   cluster.checkers.push({

@@ -5,7 +5,7 @@ import { checkServedRows } from "../../../checkers/servedRows.ts"
 import type { Scenarios } from "../calm.ts"
 import { show, splitAt } from "../steps.ts"
 import { Transacting } from "../transactions/transacting.ts"
-import { assertNoStaleRead, asSoonAs, isOfType, production } from "./staleRead.ts"
+import { asSoonAs, assertNoStaleRead, isOfType, production } from "./staleRead.ts"
 
 export const lifecycle: Scenarios = {
   "lease/removed-replica": {
@@ -47,7 +47,12 @@ export const lifecycle: Scenarios = {
     options: {
       ...production,
       // Small Readies stand for a backlog of large entries.
-      store: { ...production.store, maxCommittedBytesPerReady: 256, maxEntriesBytesPerMessage: 65_536, logGcThreshold: 5_000 }
+      store: {
+        ...production.store,
+        maxCommittedBytesPerReady: 256,
+        maxEntriesBytesPerMessage: 65_536,
+        logGcThreshold: 5_000
+      }
     },
     plot: (s, { store: a, region, followers }) => {
       s.put("k", "old")
@@ -63,7 +68,9 @@ export const lifecycle: Scenarios = {
       s.until("the first split is proposed", () => proposed().length === 1)
       const { index, newRegionIds } = proposed()[0]!
       const childId = newRegionIds[0]!
-      s.wires.lose(({ message, regionId }) => regionId === region.id && message?.entries.some((one) => one.index > index) === true)
+      s.wires.lose(
+        ({ message, regionId }) => regionId === region.id && message?.entries.some((one) => one.index > index) === true
+      )
       s.ask(a, region, splitAt("t"))
       s.until("the second split is proposed", () => proposed().length === 2)
       answers.release()

@@ -4,7 +4,7 @@ import { eraftpb, type raft_serverpb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import type { Scene } from "../stage.ts"
 import { peerOn, type Steps } from "../steps.ts"
-import { assertNoStaleRead, asSoonAs, hasLease, isOfType, production } from "./staleRead.ts"
+import { asSoonAs, assertNoStaleRead, hasLease, isOfType, production } from "./staleRead.ts"
 
 const { MsgHeartbeat, MsgRequestPreVote, MsgTimeoutNow } = eraftpb.MessageType
 const isPreVote = isOfType(MsgRequestPreVote)
@@ -110,7 +110,10 @@ export const promises: Scenarios = {
       s.addPeer("k", c)
       s.until("the parent's snapshot is under way", () => snapshots.asked > 0)
       const { region } = s.splitInto("m")[0]!
-      s.until("C has an empty peer that follows A", () => s.status(c, region.id)?.leaderPeerId === peerOn(region, a)!.id)
+      s.until(
+        "C has an empty peer that follows A",
+        () => s.status(c, region.id)?.leaderPeerId === peerOn(region, a)!.id
+      )
       s.until("A has a lease for the new region", () => hasLease(a))
       const isBetweenAAnd =
         (other: SimStore): MessageTest =>

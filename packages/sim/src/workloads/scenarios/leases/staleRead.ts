@@ -44,5 +44,8 @@ export const assertNotRead = (s: Steps, store: SimStore, region: metapb.Region):
   const read = s.askRead(store, region, "k")
   s.forMs(50)
   const { result } = read
-  s.assert(result?._tag !== "Read" || result.value !== "old", `${store.host.name} has read a value that was overwritten`)
+  s.assert(
+    result?._tag !== "Read" || result.value !== "old",
+    `${store.host.name} has read a value that was overwritten`
+  )
 }
