@@ -6,7 +6,7 @@
 import type { Rng, World } from "@reefkv/sim-world/internal"
 import { Cluster, LateRequests } from "@reefkv/sim-world/internal"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
-import { checkLeases } from "./checkers/leases/index.ts"
+import { leaseChecks } from "./checkers/leases/index.ts"
 import { PendingCounts } from "./checkers/PendingCounts.ts"
 import { TransactionRecords } from "./checkers/TransactionRecords.ts"
 import { untilFinishedOrNamed } from "./checkers/wantedChanges.ts"
@@ -45,7 +45,7 @@ export class Run {
     this.nemesis = new Nemesis(this.cluster, options.faults, this.lateRequests())
     this.records = options.hasLateRequests === true ? new TransactionRecords(this.cluster) : undefined
     this.rng = world.rng("workload")
-    if (options.checksLeases === true) checkLeases(this)
+    if (options.checksLeases === true) this.afterEveryStep(leaseChecks(this.cluster))
   }
 
   /** Calls `check` after every event and task from now on. */

@@ -45,7 +45,8 @@ export class VotePromises implements Checker {
     if (isFromLeader(message)) this.promises.delete(fromPeer.id)
     switch (message.msgType) {
       case MessageType.MsgHeartbeat:
-        return this.onHeartbeat(fromPeer.id, message, from)
+        this.onHeartbeat(fromPeer.id, message, from)
+        return
       case MessageType.MsgHeartbeatResponse: {
         const lease = this.rounds.get(toPeer.id)?.findLast((one) => isRoundOf(one, message))
         if (lease !== undefined && lease.untilMs > (this.promises.get(fromPeer.id)?.untilMs ?? 0))

@@ -4,7 +4,7 @@
  * actions and some events (swarm testing).
  */
 import type { StoreEvent } from "@reefkv/core"
-import { type Host, LateMessages, type SimStore } from "@reefkv/sim-world/internal"
+import { type Host, LateMessages, type SchedulerProcess, type SimStore } from "@reefkv/sim-world/internal"
 import { eraftpb } from "@reefkv/wire"
 import type { Run } from "../../Run.ts"
 import { changes } from "./changes.ts"
@@ -43,7 +43,7 @@ export const beginStirring = (run: Run, weights: Weights, aim: "stores" | "sched
   const { group, network, stores } = cluster
   const rng = world.rng("stirring")
   const late = new LateMessages(world, network)
-  const processes = aim === "stores" ? stores : (group?.members ?? [])
+  const processes: ReadonlyArray<SchedulerProcess> = aim === "stores" ? stores : (group?.members ?? [])
   const { electionTicks, raftTickMs } = { ...options.store, ...(aim === "stores" ? {} : options.group?.member.replica) }
   const electionMs = electionTicks * raftTickMs
   const clocksBusyUntilMs = new Map<number, number>()
