@@ -7,6 +7,7 @@
  */
 import { appendFileSync, truncateSync } from "node:fs"
 import { join } from "node:path"
+import { EngineError } from "@reefkv/engine"
 import { hasJournalMark } from "@reefkv/engine/internal"
 import type { Binding } from "./binding.ts"
 import { headerBytes, headersIn, readManifest } from "./checkManifest.ts"
@@ -54,7 +55,9 @@ export const cutTornRecord = (binding: Binding, directory: string): (() => void)
     checkBatches(binding, directory)
   } catch (cause) {
     undo()
-    throw cause
+    if (!(cause instanceof EngineError && cause.reason === "corrupt")) throw cause
+    const message = `a record of ${name} is corrupt, and the store does not open without it: ${cause.message}`
+    throw new EngineError({ reason: "corrupt", message, path: join(folder, name), cause })
   }
   return undo
 }

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
-import { bytes, dumpView, runScoped } from "@reefkv/engine/testing"
+import { bytes, copyRunningStore, dumpView, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { checkManifest, headersIn } from "../src/checkManifest.ts"
 import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
@@ -98,6 +98,65 @@ test("an intact record with a sector of zeros is kept", () =>
     Effect.gen(function* () {
       const { manifest, read } = yield* storeWith(new Uint8Array(2_000))
       expect(readFileSync(manifest).includes(Buffer.alloc(2 * sectorBytes))).toBe(true)
+      expect(yield* read).toEqual(bytes(2))
+    })
+  ))
+
+/** A copy of a running store whose journal has the second of two rows. A table has the first row, with `key`. */
+const killedWith = Effect.fnUntraced(function* (key: Uint8Array) {
+  const [{ directory, manifest }, killed] = [yield* storeWith(key), yield* newPath]
+  const afterFlush = readFileSync(manifest)
+  const { engine } = yield* makeRocksdbStore({ directory })
+  yield* engine.write(new WriteBatch().put("default", bytes(3), bytes(4)), { sync: true })
+  copyRunningStore(directory, killed)
+  return {
+    afterFlush,
+    killed,
+    manifest: join(killed, "data", readFileSync(join(killed, "data/CURRENT"), "latin1").trim())
+  }
+})
+
+test("a killed store without data.durable opens after a torn record, because its journal vouches for it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { killed, manifest } = yield* killedWith(bytes(1))
+      rmSync(join(killed, "data.durable"))
+      appendTorn(manifest, 1)
+      const { engine } = yield* makeRocksdbStore({ directory: killed })
+      expect(dumpView(engine.latest)).toEqual(["default 01 02", "default 03 04"])
+    })
+  ))
+
+test("the refusal of a killed store with a lost sector in a needed record names the MANIFEST", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { afterFlush, killed, manifest } = yield* killedWith(new Uint8Array(2_000).fill(9))
+      // A start rewrites the MANIFEST. Put back the one that ends with the flush, as in a store that has kept running.
+      const last = [...headersIn(afterFlush)].at(-2)!
+      const from = last - (last % sectorBytes) + 2 * sectorBytes
+      writeFileSync(manifest, afterFlush.fill(0, from, from + sectorBytes))
+      const { message, reason } = yield* Effect.flip(makeRocksdbStore({ directory: killed }))
+      expect(reason).toBe("corrupt")
+      expect(message).toStartWith(`a record of ${basename(manifest)} is corrupt`)
+      expect(message).toContain("batch 2 was durable")
+    })
+  ))
+
+test("the store opens if a power loss has lost a sector in the first of a record's three blocks", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const { manifest, read } = yield* storeWith(bytes(1))
+      const blockBytes = 32_768
+      const start = readFileSync(manifest).length
+      const fragments = [blockBytes - start, blockBytes, 100].map((length, i) => {
+        const fragment = Buffer.alloc(length, 9)
+        fragment.writeUInt16LE(length - 7, 4)
+        fragment[6] = 2 + i
+        fragment.writeUInt32LE(checksumOf(fragment.subarray(6)))
+        return fragment
+      })
+      fragments[0].fill(0, blockBytes - start - sectorBytes)
+      appendFileSync(manifest, Buffer.concat(fragments))
       expect(yield* read).toEqual(bytes(2))
     })
   ))
