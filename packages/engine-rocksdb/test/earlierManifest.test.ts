@@ -124,3 +124,21 @@ test("a failed sync of the folder during the repair does not delete CURRENT", ()
       expect(readdirSync(folder)).toContain("CURRENT")
     })
   ))
+
+test("the folder is synced after CURRENT was replaced, in the repair and in its undoing", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const folder = join(yield* withoutManifest, "data")
+      const current = () => readFileSync(join(folder, "CURRENT"), "latin1")
+      const { fsyncSync } = fs
+      let durable = current()
+      using _sync = spyOn(fs, "fsyncSync").mockImplementation((fd) => {
+        fsyncSync(fd)
+        if (fs.fstatSync(fd).isDirectory()) durable = current()
+      })
+      const undo = useEarlierManifest(folder)!
+      expect(durable).not.toBe("MANIFEST-000050\n")
+      undo()
+      expect(durable).toBe("MANIFEST-000050\n")
+    })
+  ))

@@ -1,10 +1,13 @@
 import { expect, spyOn, test } from "bun:test"
-import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
+import { writeDurableBatch } from "../src/durableBatch.ts"
 import { loadBinding, makeRocksdbEngine } from "../src/index.ts"
+import { manifestOf } from "../src/manifestOf.ts"
+import { refuseOutdatedManifest } from "../src/outdatedManifest.ts"
 import { newPath } from "./temporary.ts"
 
 test("an open that is refused for an outdated MANIFEST deletes no table", () =>
@@ -46,5 +49,25 @@ test("a store that was killed during a flush opens without its IDENTITY file", (
       writeFileSync(join(killed, "data/000099.sst"), "unfinished")
       rmSync(join(killed, "data/IDENTITY"))
       expect((yield* makeRocksdbEngine({ directory: killed })).latest.get("default", bytes(1))).toEqual(bytes(2))
+    })
+  ))
+
+test("among many tables, an unlisted newest one is noticed", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, binding] = [yield* newPath, yield* loadBinding()]
+      const folder = join(directory, "data")
+      mkdirSync(folder, { recursive: true })
+      writeDurableBatch(directory, 1)
+      const tables = Array.from({ length: 40 }, (_, i) => ({ number: 1_000 + i, bytes: 300 }))
+      for (const table of tables) writeFileSync(join(folder, `00${table.number}.sst`), Buffer.alloc(table.bytes))
+      writeFileSync(join(folder, "CURRENT"), "MANIFEST-000001\n")
+      const startWith = (listed) => () => {
+        writeFileSync(join(folder, "MANIFEST-000001"), manifestOf(listed, []))
+        refuseOutdatedManifest(binding, directory)
+      }
+      // RocksDB cannot open these files, so the call fails exactly if it tries the read-only open.
+      startWith(tables)()
+      expect(startWith(tables.slice(0, -1))).toThrow("opening RocksDB")
     })
   ))

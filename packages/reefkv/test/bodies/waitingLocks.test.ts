@@ -155,3 +155,26 @@ test.each(["TiKV", "ReefKV"])(
     expect(runs).toBe(2)
   }
 )
+
+test("beside a rerun lock, a failing function waits until its locked reads are validated", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  let runs = 0
+  let failedMs = 0
+  const failed = client.transactionAsync(async (txn) => {
+    if (++runs === 1) {
+      await world.run(txn.get("b"))
+      await world.rival.transactionAsync((rival) => rival.put("b", "rival"))
+      return txn.put("b", "own")
+    }
+    await world.run(txn.lock(["a", "n"]))
+    world.isSchedulerDown = true
+    failedMs = world.clock.nowMs()
+    void world.clock.pause(1_000).then(() => {
+      world.isSchedulerDown = false
+    })
+    throw new Error("sold out")
+  })
+  expect(await failed.catch(({ message }) => message)).toBe("sold out")
+  expect(world.clock.nowMs() - failedMs).toBeGreaterThanOrEqual(1_000)
+})
