@@ -25,10 +25,10 @@ export const guardedEtcd = (
   scopes: Scopes,
   beforeMove: (state: GcStateService, ts: bigint) => Effect.Effect<void, SchedulerError>
 ): EtcdService => {
-  const find = (isMeant: (key: string) => boolean) => {
+  const find = (isMeant: (key: string, state: GcStateService) => boolean) => {
     for (const [keyspaceId, state] of scopes.all) {
       const key = etcdPrefixOf(keyspaceId) + SAVED_SAFE_POINT_KEY
-      if (isMeant(key)) return { key, state }
+      if (isMeant(key, state)) return { key, state }
     }
     return undefined
   }
@@ -47,11 +47,9 @@ export const guardedEtcd = (
     },
     deleteRange: (request) => {
       const range = rangeOf(request.key, request.rangeEnd)
-      const found = find((key) => includes(range, key))
-      // Allow the delete if the safe point has never moved, because the key does not exist yet.
-      return found === undefined || found.state.txnSafePoint() === 0n
-        ? etcd.deleteRange(request)
-        : refuse(found.key, "leave it out of the range to delete")
+      // The range may cover the key of a safe point that has never moved, because that key does not exist yet.
+      const found = find((key, state) => includes(range, key) && state.txnSafePoint() !== 0n)
+      return found === undefined ? etcd.deleteRange(request) : refuse(found.key, "leave it out of the range to delete")
     },
     txn: (request) => {
       const ranges = changedBy(request)
