@@ -30,7 +30,7 @@ import {
 import { type GroupView, silenceMs } from "./GroupView.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import type { Answer, Round } from "./Round.ts"
-import { countVoters, type Roster, regionId } from "./records.ts"
+import { countVoters, isSavedAsLearner, type Roster, regionId } from "./records.ts"
 
 const roundPauseMs = 100
 /** If other members still report hearing from a member after this long, it was running when the check began. */
@@ -134,6 +134,8 @@ const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Mem
   const { initialMembers, links, seat } = options
   const peers = () => [...initialMembers, ...view.everyKnown()]
   const voters = countVoters(engine) || view.members().length
+  // A learner beside a single voter is no majority by itself. It may be a copy of a member that has since got a vote.
+  const needed = Math.max(Math.floor(voters / 2) + 1, isSavedAsLearner(engine, own.id) ? 2 : 1)
   for (;;) {
     const round = yield* refuseCopy({ clusterId: member.clusterId(), own, seat, peers, links })
     const unlisted = findUnlisted(initialMembers, round.answers)
@@ -150,13 +152,13 @@ const awaitMajority = Effect.fnUntraced(function* (member: LocalMember, own: Mem
     const idOf = ({ moving, receiver }: Answer) => (receiver ?? moving)?.id
     const ofMembers = round.answers.filter((answer) => answer.members.some(({ id }) => id === idOf(answer)))
     const present = new Set([own.id, ...ofMembers.map(idOf)]).size
-    const hasMajority = present * 2 > voters || ofMembers.some(({ leaderAddress }) => leaderAddress !== "")
+    const hasMajority = present >= needed || ofMembers.some(({ leaderAddress }) => leaderAddress !== "")
     const older = ofMembers.find(({ followsMoves }) => !followsMoves)
     if (older === undefined && (hasMajority || member.isKeptAlone)) return
     const silence = round.silent.length === 0 ? "" : `; no answer from ${silenceText(round)}`
     yield* onWait(
       older === undefined
-        ? `it moves from ${own.address} to ${seat.address}, which needs a majority of the ${voters} schedulers, and has found ${present - 1} of the others${silence}. Start them. ${peersAdvice}`
+        ? `it moves from ${own.address} to ${seat.address}, which needs ${voters === 1 ? "an answer of another scheduler" : `a majority of the ${voters} schedulers`}, and has found ${present - 1} of the others${silence}. Start them. ${peersAdvice}`
         : `it moves from ${own.address} to ${seat.address}, but ${older.address} runs an earlier release, which cannot follow a move. Upgrade that one`
     )
     yield* Effect.sleep(roundPauseMs)

@@ -115,6 +115,10 @@ export const countVoters = (engine: EngineService): number =>
   readRegionState(engine.latest, regionId)?.region.peers.filter(({ role }) => role === metapb.PeerRole.Voter).length ??
   0
 
+export const isSavedAsLearner = (engine: EngineService, id: number): boolean =>
+  readRegionState(engine.latest, regionId)?.region.peers.find((peer) => peer.id === id)?.role ===
+  metapb.PeerRole.Learner
+
 export const writeIdentity = (engine: EngineService, identity: Identity) =>
   engine.write(new WriteBatch().put("raft", identityKey, encodeRecord(identity)), { sync: true })
 
