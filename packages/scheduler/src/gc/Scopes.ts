@@ -41,6 +41,8 @@ export interface Scopes {
    * because moving the cluster's safe point would delete versions that other keyspaces still read.
    */
   toMove(keyspaceId: number | undefined): Effect.Effect<GcStateService, SchedulerError>
+  /** Runs `effect` while no safe point moves. */
+  withoutMoves<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E>
   safePoints(): Array<pdpb.KeyspaceSafePoint>
   /** Writes `command`, which creates the keyspace, together with the keyspace's safe points. */
   create(keyspace: keyspacepb.KeyspaceMeta, command: Command): Effect.Effect<void, SchedulerError>
@@ -108,6 +110,7 @@ export const makeScopes = Effect.fnUntraced(function* (parts: {
         const message = `keyspace ${keyspaceId} has no safe points of its own: advance those of the whole cluster, without a keyspace`
         return Effect.fail(schedulerError("refused", message))
       }),
+    withoutMoves: (effect) => shared.changing.withPermit(effect),
     safePoints: () => Array.from(all, ([keyspaceId, state]) => ({ keyspaceId, ts: state.gcSafePoint() })),
     create: Effect.fnUntraced(function* (keyspace, command) {
       const keyspaceId = idOfKeyspace(keyspace)

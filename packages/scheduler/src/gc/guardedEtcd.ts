@@ -47,9 +47,15 @@ export const guardedEtcd = (
     },
     deleteRange: (request) => {
       const range = rangeOf(request.key, request.rangeEnd)
+      if (find((key) => includes(range, key)) === undefined) return etcd.deleteRange(request)
       // The range may cover the key of a safe point that has never moved, because that key does not exist yet.
-      const found = find((key, state) => includes(range, key) && state.txnSafePoint() !== 0n)
-      return found === undefined ? etcd.deleteRange(request) : refuse(found.key, "leave it out of the range to delete")
+      const checked = Effect.suspend(() => {
+        const found = find((key, state) => includes(range, key) && state.txnSafePoint() !== 0n)
+        return found === undefined
+          ? etcd.deleteRange(request)
+          : refuse(found.key, "leave it out of the range to delete")
+      })
+      return scopes.withoutMoves(checked)
     },
     txn: (request) => {
       const ranges = changedBy(request)

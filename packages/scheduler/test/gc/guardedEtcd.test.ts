@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { etcdserverpb } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { etcdPrefixOf } from "../../src/gc/Scopes.ts"
 import { SAVED_SAFE_POINT_KEY } from "../../src/index.ts"
 import { idOfKeyspace } from "../../src/keyspaces/Keyspaces.ts"
@@ -19,6 +19,22 @@ test.each(["/keyspaces0", "0"])("a delete from / to %s cannot take the safe poin
       yield* service.etcd.deleteRange(range)
       yield* service.etcd.put(etcdserverpb.PutRequest.create({ key, value: bytes("9") }))
       expect((yield* Effect.flip(service.etcd.deleteRange(range))).message).toContain("is a safe point")
+    })
+  )
+)
+
+test.each([0, 1, 2, 3, 4])("a delete %d steps after the first move of the safe point began leaves its key", (steps) =>
+  run(
+    Effect.gen(function* () {
+      const { service } = yield* startScheduler(new MemoryDisk(), {}, { slowWrites: true })
+      yield* bootstrap(service)
+      const key = bytes(SAVED_SAFE_POINT_KEY)
+      const moving = yield* Effect.forkChild(service.advanceTxnSafePoint(9n), { startImmediately: true })
+      for (let step = 0; step < steps; step++) yield* Effect.yieldNow
+      yield* Effect.result(service.etcd.deleteRange(etcdserverpb.DeleteRangeRequest.create({ key })))
+      yield* Fiber.join(moving)
+      const { kvs } = yield* service.etcd.range(etcdserverpb.RangeRequest.create({ key }))
+      expect(kvs.map(({ value }) => value)).toEqual([bytes("9")])
     })
   )
 )
