@@ -39,6 +39,7 @@ import { makeHeardTimes, silentBefore } from "./state/HeardTimes.ts"
 import { loadMergeGate } from "./state/MergeGate.ts"
 import { fromMemory, type Parts, whenBootstrapped } from "./state/Parts.ts"
 import { loadEvacuations } from "./state/savedEvacuations.ts"
+import { loadRegions } from "./state/savedRegions.ts"
 import { witnessedIds } from "./state/witnessedIds.ts"
 import { makeStoreAdmin } from "./stores/storeAdmin.ts"
 import { setStoreLabels } from "./stores/storeLabels.ts"
@@ -128,7 +129,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       run: persisted.runs.get(meta.id)
     })
   }
-  for (const meta of persisted.regions) cluster.loadRegion(meta)
+  const saveRegions = yield* loadRegions(cluster, log, persisted.regions)
 
   const nowUnixMs = () => clock.currentTimeMillisUnsafe()
   const storedIds = makeIdAllocator(log, persisted.idWindowEnd, () => config.idReserveStep)
@@ -189,6 +190,13 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       return livenessOf(store, nowMs(), config) === "alive" ? undefined : `store ${storeId} is silent`
     },
     send: (storeId, response) => streams.send(storeId, response),
+    saveRegions: (onEnd) => {
+      const { logFailure = Effect.logWarning } = log
+      const saving = Effect.tapError(saveRegions({ sync: true }), ({ message }) =>
+        logFailure(`scheduler flush: ${message}`)
+      )
+      runTimer(Effect.map(Effect.isSuccess(saving), onEnd))
+    },
     onEnded: (operator) => stalls.onEnded(operator)
   })
   const oneAtATime = Semaphore.makeUnsafe(1)
@@ -197,6 +205,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
     operators,
     ids,
     log,
+    saveRegions,
     events,
     config: () => config,
     nowMs,
@@ -214,7 +223,7 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
   const coordinator: Coordinator = makeCoordinator({
     ...parts,
     stalls,
-    setStoreState: stores.setState,
+    buryIfEmptied: stores.buryIfEmptied,
     forgetIfLeft: stores.forgetIfLeft,
     retryScatters: requests.retryScatters,
     saveHeardTimes: heardTimes.save,

@@ -5,8 +5,9 @@
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
 import { Verdict } from "../health/Verdict.ts"
 import { Evacuations } from "./Evacuations.ts"
+import { Gaps } from "./Gaps.ts"
 import { metaChanged } from "./heartbeat.ts"
-import { type RegionInfo, unreportedRegion, versionOf } from "./RegionInfo.ts"
+import { covers, type RegionInfo, unreportedRegion, versionOf } from "./RegionInfo.ts"
 import { Regions } from "./Regions.ts"
 import type { StoreInfo } from "./StoreInfo.ts"
 
@@ -27,6 +28,7 @@ export class Cluster {
   /** True if a merge was ever ordered in this cluster. See state/MergeGate.ts. */
   hasMerged = false
   readonly regions = new Regions()
+  readonly gaps = new Gaps(this.regions.tree)
   readonly verdict = new Verdict()
   readonly evacuations = new Evacuations()
   private readonly byId = new Map<StoreId, StoreInfo>()
@@ -55,6 +57,9 @@ export class Cluster {
     const previous = this.regions.get(region.meta.id)
     const evicted = this.regions.put(region)
     if (previous === undefined || metaChanged(previous.meta, region.meta)) this.changed.add(region.meta.id)
+    for (const old of previous === undefined ? evicted : [previous, ...evicted]) {
+      if (!covers(region.meta, old.meta)) this.gaps.add(old.meta)
+    }
     for (const loser of evicted) this.changed.add(loser.meta.id)
     for (const observer of this.observers) observer(region, evicted)
     return evicted

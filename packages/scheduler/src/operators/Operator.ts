@@ -90,6 +90,8 @@ export interface Operator {
   reason: string
   /** Time since which the region is missing in the region map. */
   goneSinceMs: number | undefined
+  /** The last step for which the regions were saved, or are being saved. */
+  saving?: { readonly step: number; isDone: boolean } | undefined
   /** The last step that was sent. It is sent again after a pause, not with every heartbeat. */
   sent:
     | {

@@ -29,6 +29,7 @@ import {
   describeStep,
   hasTakenEffect,
   isStepDone,
+  promotes,
   stepResponse,
   storesNeeded
 } from "./OperatorStep.ts"
@@ -58,6 +59,8 @@ export interface OperatorControllerOptions {
   readonly whyNotStore: (storeId: StoreId, gets: "leader" | "replica") => string | undefined
   /** Sends a step to the store that leads the region. */
   readonly send: (storeId: StoreId, response: pdpb.RegionHeartbeatResponse) => void
+  /** Makes the known regions durable, and then calls `onEnd`. Without this function, no step waits for the disk. */
+  readonly saveRegions?: (onEnd: (isSaved: boolean) => void) => void
   readonly onEnded?: (operator: Operator) => void
 }
 
@@ -281,6 +284,7 @@ export class OperatorController implements RunningOperators {
     }
     // The learner waits for its snapshot, or the frozen source for its target: there is nothing to send.
     if (hasTakenEffect(step, region)) return
+    if (promotes(step) && this.waitsForSave(operator)) return
     const { sent } = operator
     const same =
       sent !== undefined &&
@@ -303,6 +307,26 @@ export class OperatorController implements RunningOperators {
     const toStoreId = region.leader.storeId
     this.emit(operator, (of) => ({ type: "OperatorStepSent", ...of, step: describeStep(step), toStoreId }))
     this.options.send(toStoreId, response)
+  }
+
+  /**
+   * Saves the regions once for the current step, and then sends the step. A learner must be on disk before it becomes a
+   * voter, or a restarted scheduler could take its store for empty (stores/burial.ts). `tick` retries a failed save.
+   */
+  private waitsForSave(operator: Operator): boolean {
+    const { saveRegions } = this.options
+    if (saveRegions === undefined) return false
+    if (operator.saving?.step === operator.currentStep) return !operator.saving.isDone
+    const saving = { step: operator.currentStep, isDone: false }
+    operator.saving = saving
+    saveRegions((isSaved) => {
+      if (operator.state !== "running" || operator.saving !== saving) return
+      saving.isDone = isSaved
+      const region = this.options.region(operator.plan.regionId)
+      if (!isSaved) operator.saving = undefined
+      else if (region !== undefined) this.sendStep(operator, region, this.options.nowMs())
+    })
+    return true
   }
 
   /**

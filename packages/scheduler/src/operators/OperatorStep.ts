@@ -153,6 +153,10 @@ export const storesNeeded = (step: OperatorStep): ReadonlyArray<StoreId> => {
   }
 }
 
+/** True if the step makes a learner a voter. */
+export const promotes = (step: OperatorStep): boolean =>
+  step.type === "promoteLearner" || (step.type === "enterJoint" && step.promote.length > 0)
+
 /** By how much the step raises conf_ver. Source: tikv `exec_change_peer_v2`, `apply_leave_joint`. */
 export const confVerDelta = (step: OperatorStep): number => {
   switch (step.type) {

@@ -7,6 +7,7 @@ import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { SchedulerEventSink } from "../contract/SchedulerEvent.ts"
 import type { OperatorController } from "../operators/OperatorController.ts"
 import type { CommandLog } from "../records/persist.ts"
+import type { SaveRegions } from "./savedRegions.ts"
 import type { WitnessedIds } from "./witnessedIds.ts"
 
 export interface Parts {
@@ -14,6 +15,7 @@ export interface Parts {
   readonly operators: OperatorController
   readonly ids: WitnessedIds
   readonly log: CommandLog
+  readonly saveRegions: SaveRegions
   readonly events: SchedulerEventSink
   readonly config: () => SchedulerConfig
   /** Returns the time on a monotonic clock. */

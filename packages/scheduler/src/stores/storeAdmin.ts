@@ -26,6 +26,7 @@ import { runningKindOf, takesNoWrites } from "../health/Fault.ts"
 import type { HeardTimes } from "../state/HeardTimes.ts"
 import { whyTooOld } from "../state/MergeGate.ts"
 import { checkBootstrapped, type Parts } from "../state/Parts.ts"
+import { hasRecordedReplica, haveAllReported, isEmptied } from "./burial.ts"
 import {
   findRival,
   nodeRival,
@@ -247,6 +248,8 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
         `removing store ${storeId} would leave ${counted(others, "store")} for ${counted(maxReplicas, "replica")}: add a store or lower max-replicas first`
       )
     }
+    // Save the regions first. No operator has done so for a replica that a recovery or an earlier release has added.
+    yield* parts.saveRegions({ sync: false })
     yield* setState(store, StoreState.Offline)
   })
 
@@ -262,7 +265,13 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     if (isOffline(store)) yield* setState(store, StoreState.Up)
   })
 
-  const haveAllReported = (): boolean => cluster.regions.reportedCount >= cluster.regions.size
+  /** Run it inside `changing`, so that the removal cannot be cancelled between the check and the write. */
+  const buryIfEmptied = Effect.fnUntraced(function* (storeId: StoreId) {
+    const store = cluster.store(storeId)
+    if (store === undefined || !isOffline(store)) return
+    const liveness = livenessOf(store, parts.nowMs(), parts.config())
+    if (isEmptied(cluster, store, liveness)) yield* setState(store, StoreState.Tombstone)
+  })
 
   /**
    * Deletes the records of an extra store that has left. The store gets no tombstone, so it can register again with its
@@ -272,7 +281,7 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
   const forgetIfLeft = Effect.fnUntraced(function* (storeId: StoreId) {
     const store = cluster.store(storeId)
     if (store === undefined || parts.nowMs() - store.heardMs < forgetAfterMs) return
-    if (!haveAllReported() || !hasLeft(parts.view(), store)) return
+    if (!haveAllReported(cluster) || !hasLeft(parts.view(), store) || hasRecordedReplica(cluster, storeId)) return
     yield* log.write([{ type: "storeGone", storeId }], { sync: true })
     cluster.deleteStore(storeId)
     heardTimes.forget(storeId)
@@ -286,10 +295,14 @@ export const makeStoreAdmin = (parts: Parts, heardTimes: HeardTimes) => {
     putStore: putWhenFree,
     removeStore: (storeId: StoreId, options: RemoveOptions) => changing(remove(storeId, options)),
     cancelRemoveStore: (storeId: StoreId) => changing(cancelRemove(storeId)),
-    setState: (store: StoreInfo, state: metapb.StoreState) => changing(setState(store, state)),
+    buryIfEmptied: (storeId: StoreId) => changing(buryIfEmptied(storeId)),
     getStore: (storeId: StoreId) =>
       Effect.map(known(storeId), ({ meta, run, stats }) => ({
-        store: { ...meta, run, canHandOver: isExtra(meta) && canHandOver(parts.view(), meta, haveAllReported()) },
+        store: {
+          ...meta,
+          run,
+          canHandOver: isExtra(meta) && canHandOver(parts.view(), meta, haveAllReported(cluster))
+        },
         stats
       })),
     storeHeartbeat: Effect.fnUntraced(function* (stats: pdpb.StoreStats) {

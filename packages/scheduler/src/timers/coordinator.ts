@@ -16,7 +16,7 @@
  * Checkers and balancers do not run before enough regions have sent a heartbeat (see `prepareRegionsRatio`), because
  * after a restart the scheduler does not know yet where the regions' leaders are.
  */
-import { metapb, type StoreId } from "@reefkv/wire"
+import type { StoreId } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { storesToEvict } from "../balancers/evictLeader.ts"
 import { freeSpaceDesc } from "../balancers/freeSpace.ts"
@@ -25,7 +25,6 @@ import { checkRegion } from "../checkers/index.ts"
 import { isMergeEnabled } from "../checkers/merge.ts"
 import { withoutRandomness } from "../cluster/ClusterView.ts"
 import { isExtra } from "../cluster/extras.ts"
-import { regionCountOf } from "../cluster/Regions.ts"
 import { isOffline, isTombstone, livenessOf, type StoreInfo } from "../cluster/StoreInfo.ts"
 import { storeSubjects } from "../cluster/storeSubjects.ts"
 import { halted } from "../cluster/wanted.ts"
@@ -53,8 +52,7 @@ const peerIdsReady = 16
 
 export interface CoordinatorOptions extends Parts {
   readonly stalls: Stalls
-  /** Persists the state, then changes it in memory. */
-  readonly setStoreState: (store: StoreInfo, state: metapb.StoreState) => Effect.Effect<void, SchedulerError>
+  readonly buryIfEmptied: (storeId: StoreId) => Effect.Effect<void, SchedulerError>
   readonly forgetIfLeft: (storeId: StoreId) => Effect.Effect<void, SchedulerError>
   /** Retries the regions that could not be scattered when a client asked for it. */
   readonly retryScatters: Effect.Effect<void, SchedulerError>
@@ -75,7 +73,7 @@ export interface Coordinator {
 }
 
 export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
-  const { cluster, config, events, ids, log, nowMs, operators, stalls } = options
+  const { cluster, config, events, ids, log, nowMs, operators, saveRegions, stalls } = options
   const openedMs = nowMs()
   let started = false
   let cursor = 0
@@ -204,7 +202,7 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         wake()
       }
       liveness.set(id, now)
-      if (isOffline(store) && isEmptied(store, now)) yield* options.setStoreState(store, metapb.StoreState.Tombstone)
+      if (isOffline(store)) yield* options.buryIfEmptied(id)
       if (now !== "alive" && isExtra(store.meta)) yield* options.forgetIfLeft(id)
       if (cluster.store(id) === undefined) liveness.delete(id)
     }
@@ -212,25 +210,6 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
     const view = withoutRandomness(options.view())
     stalls.onStores(view, findStoreChanges(view))
   })
-  /** True if no region has a replica on the store. A live store must also report that it has none. */
-  const isEmptied = (store: StoreInfo, now: Liveness): boolean =>
-    regionCountOf(cluster.regions.onStore(store.meta.id)) === 0 &&
-    (now !== "alive" || store.stats === undefined || store.stats.regionCount === 0)
-
-  const flush = (sync: boolean) =>
-    Effect.suspend(() => {
-      if (!cluster.hasRegionChanges()) return Effect.void
-      const changes = cluster.takeRegionChanges()
-      return log
-        .write(
-          [
-            ...changes.deleted.map((regionId) => ({ type: "regionGone", regionId }) as const),
-            ...changes.put.map((region) => ({ type: "region", region }) as const)
-          ],
-          { sync }
-        )
-        .pipe(Effect.tapError(() => Effect.sync(() => cluster.restoreRegionChanges(changes))))
-    })
 
   /**
    * Sleeps for a configurable interval, and reads the setting again every `sleepMsMax`. If an overlong interval is
@@ -261,7 +240,9 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
   return {
     run: Effect.gen(function* () {
       yield* Effect.addFinalizer(() =>
-        flush(true).pipe(Effect.catch((error) => logFailure(`scheduler flush on close: ${error.message}`)))
+        Effect.catch(cluster.hasRegionChanges() ? saveRegions({ sync: true }) : Effect.void, (error) =>
+          logFailure(`scheduler flush on close: ${error.message}`)
+        )
       )
       yield* every("patrol", () => config().patrolIntervalMs, patrol)
       yield* every(
@@ -282,7 +263,11 @@ export const makeCoordinator = (options: CoordinatorOptions): Coordinator => {
         () => heardTickMs,
         Effect.andThen(options.saveHeardTimes, options.saveEvacuations)
       )
-      yield* every("flush", () => config().regionFlushIntervalMs, flush(false))
+      yield* every(
+        "flush",
+        () => config().regionFlushIntervalMs,
+        Effect.suspend(() => saveRegions({ sync: false }))
+      )
     }),
     wake,
     judgeStores,

@@ -2,6 +2,7 @@
 
 import { inBackups } from "./inBackups.ts"
 import { inBlocks } from "./inBlocks.ts"
+import { inBurial } from "./inBurial.ts"
 import { inClient } from "./inClient.ts"
 import { inCollection } from "./inCollection.ts"
 import { inDisturbances } from "./inDisturbances.ts"
@@ -35,6 +36,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inServices,
   inRepair,
   inPlacement,
+  inBurial,
   inDisturbances,
   inClient,
   inGroup,

@@ -33,6 +33,7 @@ import { stops } from "./processes/stops.ts"
 import { elections } from "./raft/elections.ts"
 import { hibernation } from "./raft/hibernation.ts"
 import { replication } from "./raft/replication.ts"
+import { burial } from "./removal/burial.ts"
 import { removedPeers } from "./removal/removedPeers.ts"
 import { stalePeers } from "./removal/stalePeers.ts"
 import { tombstones } from "./removal/tombstones.ts"
@@ -100,6 +101,7 @@ const files = [
   snapshotLogs,
   slowLinks,
   tombstones,
+  burial,
   replacement,
   repair,
   lostQuorum,
