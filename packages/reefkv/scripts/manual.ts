@@ -4,7 +4,8 @@ import { join, posix } from "node:path"
 import workspaceManifest from "../../../package.json" with { type: "json" }
 
 const workspace = join(import.meta.dir, "../../..")
-const code: ReadonlyArray<string> = ["dist", "packages/reefkv/git"]
+/** The code of an install from git, and the picture of the root's README. The tarball has another README. */
+const onlyFromGit: ReadonlyArray<string> = ["dist", "packages/reefkv/git", "docs/pictures/dashboard-moving.png"]
 const relativeLink = /!?\[([^[\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/g
 
 const placeOf = (file: string): string => (file === "packages/reefkv/README.md" ? "README.md" : file)
@@ -34,7 +35,7 @@ const withLinksTo = (files: ReadonlyArray<string>, page: string): string =>
 
 export const writeManual = (target: string): void => {
   const files = workspaceManifest.files
-    .filter((pattern) => !code.includes(pattern))
+    .filter((pattern) => !onlyFromGit.includes(pattern))
     .flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(workspace)])
     .map((file) => file.replaceAll("\\", "/"))
   for (const file of files) {

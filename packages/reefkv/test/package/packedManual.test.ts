@@ -24,3 +24,9 @@ test("the pages for users keep all their links, and other pages name the source 
   expect(forUsers.filter((page) => read(page).includes("` in the repository)"))).toEqual([])
   expect(read("docs/split.md")).toContain("/command/split.ts` in the repository)")
 })
+
+test("each picture is shown on a page", () => {
+  const pictures = [...new Bun.Glob("*").scanSync(join(folder, "docs/pictures"))]
+  expect(pictures).toContain("beside-tikv.svg")
+  expect(pictures.filter((name) => !pages.some((page) => read(page).includes(`pictures/${name})`)))).toEqual([])
+})
