@@ -167,7 +167,9 @@ const shorten = async (path: string): Promise<void> => {
   // Without imports and exports esbuild shortens only local names, and stack traces keep those of the top level.
   const code = whole.replace(importOrExport, "")
   const { links, renamed } = shortImports((whole.match(importOrExport) ?? []).join("\n"), code)
+  // shortConstants.ts leaves blanks in the exports.
   const wrapped = links
+    .replace(/ +/g, " ")
     .replace(/ ([\w$]+) as \1(?=[ ,])/g, " $1")
     .replace(/(.{140,}?,) /g, "$1\n")
     .replace(/(?<=[,{]) | (?=\})/g, "")
@@ -175,7 +177,7 @@ const shorten = async (path: string): Promise<void> => {
   const short = await transform(`${code}\n//# sourceMappingURL=data:application/json;base64,${mapFromSources}`, {
     target: "node22",
     // The imports look like global names here, so this replaces them wherever no local name hides them.
-    define: { ...renamed, ...numbers, ...constants },
+    define: { ...renamed, ...numbers, ...constants, "Number.POSITIVE_INFINITY": "Infinity" },
     logOverride: { "assign-to-define": "error" },
     minifyIdentifiers: true,
     minifyWhitespace: true,

@@ -4,10 +4,11 @@
  *
  *    var defaultOptions = {};  ─▶  var _a             = {};  and  define: { defaultOptions: "_a" }
  *
- * Only the declaration is renamed here. The uses then look like global names, and esbuild replaces them. Blanks keep all
- * positions in place, so the source map stays valid.
+ * Only the declaration and the local side of an export are renamed here. The uses then look like global names, and esbuild
+ * replaces them. Blanks keep all positions in place, so the source map stays valid.
  */
-import type { Program } from "acorn"
+import type { AnyNode, Program } from "acorn"
+import { type Edit, editCode } from "./compileHints.ts"
 import { lettersOf } from "./shortImports.ts"
 import { topLevelOf } from "./topLevel.ts"
 
@@ -22,18 +23,30 @@ const plainValue = /^(Literal|TemplateLiteral|Identifier|(Array|Binary|Call|Memb
 /** A program's bundler may recognize these helpers by their names. */
 const helperName = /^__|^require/
 
+/** The `table` of a statement `table[key] = () => {}`. A stack trace names such a function after its table. */
+const holderOfFunction = (statement: AnyNode): ReadonlyArray<string> => {
+  if (statement.type !== "ExpressionStatement" || statement.expression.type !== "AssignmentExpression") return []
+  const { left, right } = statement.expression
+  const isMember = left.type === "MemberExpression" && right.type.endsWith("FunctionExpression")
+  return isMember && left.object.type === "Identifier" ? [left.object.name] : []
+}
+
 /** `code` has the positions of `program`, but a declaration may have been replaced by blanks. */
 export const shortConstants = (code: string, program: Program): ShortConstants => {
-  const { exports, statements } = topLevelOf(code, program)
-  const kept = new Set([...exports.values(), ...statements.flatMap(({ assigns }) => [...assigns])])
+  const { statements } = topLevelOf(code, program)
+  const specifiers = program.body.flatMap((one) => (one.type === "ExportNamedDeclaration" ? one.specifiers : []))
+  const exports = Map.groupBy(specifiers, ({ local }) => code.slice(local.start, local.end))
+  const kept = new Set([
+    ...statements.flatMap(({ assigns }) => [...assigns]),
+    ...program.body.flatMap(holderOfFunction)
+  ])
   const declarations = Map.groupBy(
     statements.flatMap(({ declares }) => declares),
     (name) => name
   )
   const words = new Set(code.match(/[\w$]+/g))
   const constants: Record<string, string> = {}
-  const parts: Array<string> = []
-  let copied = 0
+  const edits: Array<Edit> = []
   let next = 0
   for (const { id, init } of program.body.flatMap((one) =>
     one.type === "VariableDeclaration" ? one.declarations : []
@@ -41,13 +54,16 @@ export const shortConstants = (code: string, program: Program): ShortConstants =
     if (id.type !== "Identifier" || !plainValue.test(init?.type ?? "")) continue
     const { end, name, start } = id
     if (kept.has(name) || helperName.test(name) || declarations.get(name)?.length !== 1) continue
+    const exportsOfName = exports.get(name) ?? []
+    // Without `as`, the local name is also the name that other modules import.
+    if (exportsOfName.some(({ exported, local }) => exported.start === local.start)) continue
     while (words.has(`_${lettersOf(next)}`)) next++
     const short = `_${lettersOf(next)}`
     if (short.length >= name.length || code.slice(start, end) !== name) continue
     next++
     constants[name] = short
-    parts.push(code.slice(copied, start), short.padEnd(name.length))
-    copied = end
+    for (const place of [id, ...exportsOfName.map(({ local }) => local)])
+      edits.push({ at: place.start, removed: name.length, text: short.padEnd(name.length) })
   }
-  return { code: parts.join("") + code.slice(copied), constants }
+  return { code: editCode(code, edits), constants }
 }

@@ -2,6 +2,7 @@
  * Gives short local names to what a module imports from other chunks:
  *
  *    import { compareBytes as compareBytes } from "./a.js"  ─▶  import { compareBytes as $a } from "./a.js"
+ *    import { aB as compareBytes } from "./a.js"            ─▶  import { aB as aB } from "./a.js"
  *
  * A stack trace shows the name of a function's declaration, so it stays the same.
  */
@@ -13,6 +14,8 @@ export interface ShortImports {
 
 /** As splitChunks.ts writes it. */
 const importOfChunk = /^import \{.*\} from "\.\/[^"]+";$/gm
+/** The longest name that splitChunks.ts gives to an export. */
+const linkNameLengthMax = 3
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 export const lettersOf = (number: number): string =>
@@ -23,15 +26,23 @@ export const shortImports = (links: string, code: string): ShortImports => {
   const words = Map.groupBy(`${links}\n${code}`.match(/[\w$]+/g) ?? [], (word) => word)
   const countOf = (name: string): number => words.get(name)?.length ?? 0
   const exported = new Set(/^export .*/m.exec(links)?.[0].match(/[\w$]+/g))
-  const locals = (links.match(importOfChunk) ?? []).flatMap((line) => line.match(/(?<= as )[\w$]+/g) ?? [])
+  const imports = (links.match(importOfChunk) ?? [])
+    .flatMap((line) => [...line.matchAll(/([\w$]+) as ([\w$]+)/g)])
+    .map(([, name = "", local = ""]) => ({ name, local }))
+    .filter(({ local }) => !exported.has(local))
   const renamed = new Map<string, string>()
   let next = 0
-  for (const local of locals.filter((name) => !exported.has(name)).sort((a, b) => countOf(b) - countOf(a))) {
+  for (const { local, name } of imports.sort((a, b) => countOf(b.local) - countOf(a.local))) {
+    // If the name occurs anywhere else in the module, a declaration could hide it.
+    if (name.length <= linkNameLengthMax && countOf(name) === 1) {
+      renamed.set(local, name)
+      continue
+    }
     while (words.has(`$${lettersOf(next)}`)) next++
     const short = `$${lettersOf(next)}`
-    // The import itself has the name twice.
+    // An import under its own name has that name twice, and would not need its `as`.
     const savedBytes = (countOf(local) - 2) * (local.length - short.length)
-    if (savedBytes <= ` as ${short}`.length) continue
+    if (name === local && savedBytes <= ` as ${short}`.length) continue
     renamed.set(local, short)
     next++
   }

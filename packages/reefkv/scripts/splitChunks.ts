@@ -19,6 +19,7 @@ import {
   statementCode,
   withDependencies
 } from "./neededAtStart.ts"
+import { lettersOf } from "./shortImports.ts"
 import { type Import, type Statement, topLevelOf } from "./topLevel.ts"
 
 /** A module that is written. */
@@ -74,11 +75,7 @@ const directDependencies = (chunks: Chunks, { dependencies }: Chunk): ReadonlyAr
   return dependencies.filter((path) => !dependencies.some((other) => loads(other, path) && !loads(path, other)))
 }
 
-const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part> => {
-  const loaded = withDependencies(
-    chunks,
-    roots.map(({ path }) => path)
-  )
+const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>, loaded: ReadonlySet<Chunk>): ReadonlyArray<Part> => {
   const needed = neededAtStart(chunks, roots)
   const withCodecs = [...loaded].filter(({ statements }) => statements.some((one) => needed.withoutBytes.has(one)))
   if (withCodecs.length === 0) throw new Error("no codec was recognized: neededAtStart.ts describes their form")
@@ -108,25 +105,42 @@ const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>): ReadonlyArray<Part
   })
 }
 
-/** Returns the imports of each part by their local names, and adds the exports that these need. */
-const link = (chunks: Chunks, parts: ReadonlyArray<Part>): ReadonlyMap<Part, ReadonlyMap<string, Import>> => {
+/** Single letters are left to esbuild for local variables. The other names have a meaning in JavaScript. */
+const unfitName = /^(.|as|do|if|in|for|let|new|try|var|NaN)$/
+
+/**
+ * Returns the imports of each part by their local names, and adds the exports that these need. An added export gets a
+ * short name that is unique in the package, so that shortImports.ts can use it as the local name too. There are too few
+ * names of two letters for all exports, so the parts whose paths are in `first` are linked first.
+ */
+const link = (
+  chunks: Chunks,
+  parts: ReadonlyArray<Part>,
+  first: ReadonlySet<string>
+): ReadonlyMap<Part, ReadonlyMap<string, Import>> => {
+  let next = 0
+  const exportOf = ({ exports }: Part, local: string): string => {
+    for (const [name, exported] of exports) if (exported === local) return name
+    while (unfitName.test(lettersOf(next)) || exports.has(lettersOf(next))) next++
+    const name = lettersOf(next++)
+    exports.set(name, local)
+    return name
+  }
   const owners = new Map(parts.flatMap((part) => [...part.statements.keys()].map((one) => [one, part] as const)))
   const importOf = (part: Part, local: string): Import | undefined => {
     const origin = originOf(chunks, part.chunk, local)
     const owner = origin && owners.get(origin.statement)
     if (origin === undefined || owner === undefined) return part.chunk.imports.get(local)
     if (owner === part) return undefined
-    const isTaken = (owner.exports.get(origin.local) ?? origin.local) !== origin.local
-    const name = isTaken ? `${origin.local}$` : origin.local
-    owner.exports.set(name, origin.local)
-    return { from: owner.path, name }
+    return { from: owner.path, name: exportOf(owner, origin.local) }
   }
   const importsOf = (part: Part) =>
     [...part.uses].flatMap((local) => {
       const imported = importOf(part, local)
       return imported === undefined ? [] : [[local, imported] as const]
     })
-  return new Map(parts.map((part) => [part, new Map(importsOf(part))]))
+  const ordered = parts.toSorted((a, b) => Number(first.has(b.path)) - Number(first.has(a.path)))
+  return new Map(ordered.map((part) => [part, new Map(importsOf(part))]))
 }
 
 /** One line for each, in the forms that forBundlers.ts reads. */
@@ -170,7 +184,13 @@ export const splitChunks = (directory: string, start: StartModules): void => {
     const map: object = JSON.parse(readFileSync(join(directory, `${name}.map`), "utf8"))
     maps.set(path, JSON.stringify({ ...map, sourcesContent: undefined }))
   }
-  for (const [part, imports] of link(chunks, divide(chunks, rootsOf(chunks, start)))) {
+  const roots = rootsOf(chunks, start)
+  const loaded = withDependencies(
+    chunks,
+    roots.map(({ path }) => path)
+  )
+  const pathsAtStart = new Set(Array.from(loaded, ({ path }) => path))
+  for (const [part, imports] of link(chunks, divide(chunks, roots, loaded), pathsAtStart)) {
     write(directory, part, imports, maps.get(part.chunk.path)!)
   }
 }

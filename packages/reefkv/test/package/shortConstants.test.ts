@@ -32,3 +32,15 @@ counter++;
 export { exported };`
   expect(shortened(code)).toEqual({ code, constants: {} })
 })
+
+test("a constant that is exported with `as` gets a short name, and its exports keep theirs", () => {
+  expect(shortened("var options = {};\nexport { options as options, options as aB };")).toEqual({
+    code: "var _a      = {};\nexport { _a      as options, _a      as aB };",
+    constants: { options: "_a" }
+  })
+})
+
+test("a table keeps its name if a stack trace shows it for an assigned function", () => {
+  const code = "var decoders = [];\ndecoders[0] = () => 1;"
+  expect(shortened(code)).toEqual({ code, constants: {} })
+})

@@ -17,3 +17,11 @@ test.each([
 ])("an import keeps its name if it %s", (_, links) => {
   expect(shortImports(links, "compareBytes(key, key)")).toEqual({ links, renamed: {} })
 })
+
+test("a short name of an export becomes the local name, unless the module has that name already", () => {
+  const links = 'import { aB as compare, id as identify } from "./a.js";'
+  expect(shortImports(links, "(id) => compare(identify(id))")).toEqual({
+    links: 'import { aB as aB, id as $a } from "./a.js";',
+    renamed: { compare: "aB", identify: "$a" }
+  })
+})
