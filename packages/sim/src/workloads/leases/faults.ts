@@ -96,13 +96,15 @@ export const leaseFaults = {
     process.host.wallSkewMs += stepMs
   },
   /** Each write to the engine is slow. With a backlog of entries, the peer still answers, but applies seconds late. */
-  applySlowly: ({ electionMs, endAfter, process: { disk }, rng }) => {
+  applySlowly: ({ electionMs, endAfter, process: { disk, host }, rng }) => {
+    if (host.phase === "stopping") return
     disk.stallDataMs = electionMs * rng.pick([0.05, 0.1, 0.2, 0.3, 3])
     endAfter(1, 6, () => {
       disk.stallDataMs = 0
     })
   },
-  appendSlowly: ({ electionMs, endAfter, process: { disk }, rng }) => {
+  appendSlowly: ({ electionMs, endAfter, process: { disk, host }, rng }) => {
+    if (host.phase === "stopping") return
     disk.stallLogMs = electionMs * rng.pick([0.05, 0.2, 1])
     endAfter(0.5, 3, () => {
       disk.stallLogMs = 0
@@ -122,5 +124,8 @@ export const leaseFaults = {
       process.start()
     })
   },
-  restart: ({ cluster, endAfter, process }) => endAfter(0, 1, stopped(cluster, process))
+  /** A graceful stop has a time limit, which a slow disk could exceed by itself. So the two faults never overlap. */
+  restart: ({ cluster, endAfter, process }) => {
+    if (process.disk.stallDataMs + process.disk.stallLogMs === 0) endAfter(0, 1, stopped(cluster, process))
+  }
 } satisfies Readonly<Record<string, Action>>
