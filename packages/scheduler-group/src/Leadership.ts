@@ -29,7 +29,6 @@ const reopenPauseMs = 100
  * transfer.
  */
 const transferTimeoutMs = 1_200
-const successorPollMs = 5
 
 /** An atomic write that returns when a majority has it on disk. A failure ends the term, and the write may still be committed. */
 export type Write = (commands: ReadonlyArray<WriteCommand>) => Effect.Effect<void, SchedulerError>
@@ -234,11 +233,6 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     }
     return isFollower()
   })
-  // A successor that has just restarted wins only with this member's vote (core/src/raft/promises.ts), which is sent
-  // after this member has become a follower.
-  const successorKnown = Effect.gen(function* () {
-    while (router.region(regionId)?.leaderPeerId === 0) yield* Effect.sleep(successorPollMs)
-  }).pipe(Effect.timeoutOption(transferTimeoutMs), Effect.asVoid)
   const leadAgain = Effect.sync(() => {
     if (state.intent === "resign") state.intent = "lead"
     state.wake()
@@ -258,8 +252,7 @@ export const makeLeadership = Effect.fnUntraced(function* <A>(
     retire: (toId) =>
       Effect.suspend(() => {
         state.intent = "retire"
-        const hasLed = !isFollower()
-        return Effect.andThen(resigning.withPermit(transfer(toId)), hasLed ? successorKnown : Effect.void)
+        return Effect.asVoid(resigning.withPermit(transfer(toId)))
       }),
     failed: Deferred.await(failure)
   }
