@@ -195,7 +195,14 @@ module.exports = {
     // Its raft log is that of engine-sqlite.
     only("engine-rocksdb", "packages/engine-rocksdb", ["disk", "engine", "engine-sqlite"]),
     only("core", "packages/core", ["checksum", "engine", "wire"]),
-    only("scheduler", "packages/scheduler", ["engine", "wire"]),
+    only("scheduler", "packages/scheduler", ["core", "engine", "wire"]),
+    {
+      name: "scheduler-knows-no-store",
+      comment: "of core, the scheduler may import only the definition of a quorum",
+      severity: "error",
+      from: { path: "^packages/scheduler/src/" },
+      to: { path: "^packages/core/", pathNot: "^packages/core/src/internal/quorum\\.ts$" }
+    },
     only("scheduler-group", "packages/scheduler-group", ["core", "engine", "scheduler", "wire"]),
     only("storage", "packages/storage", ["core", "engine", "wire"]),
     only("config", "packages/config", ["core", "engine", "scheduler", "wire"]),
@@ -203,7 +210,7 @@ module.exports = {
     only("grpc", "packages/grpc", ["disk", "wire"]),
     only("pd-client", "packages/pd-client", ["grpc", "wire"]),
     only("sim-world", "packages/sim-world", ["client", "core", "engine", "engine-memory", "grpc", "pd-client", "scheduler", "scheduler-group", "server", "storage", "wire"]),
-    only("sim", "packages/sim", ["archive", "backup", "client", "config", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "format", "grpc", "pd-client", "process", "reefkv", "scheduler", "scheduler-group", "server", "sim-world", "storage", "wire"]),
+    only("sim", "packages/sim", ["archive", "backup", "client", "config", "core", "ctl", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "format", "grpc", "pd-client", "process", "reefkv", "scheduler", "scheduler-group", "server", "sim-world", "storage", "wire"]),
     only("ctl", "packages/ctl", ["backup", "client", "config", "core", "database", "disk", "engine", "format", "grpc", "process", "sql", "storage", "wire"]),
     only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "wire"]),
     only("format", "packages/format", ["wire"]),

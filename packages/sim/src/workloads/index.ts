@@ -9,6 +9,7 @@ import { embeddedWatch } from "./embeddedWatch.ts"
 import { feedHistory } from "./feedHistory.ts"
 import { genericRuns } from "./generic/index.ts"
 import { late, lateAndCalmer } from "./late.ts"
+import { recovery } from "./recovery/index.ts"
 
 const plainWorkloads: ReadonlyArray<Workload> = [
   ...clusterWorkloads,
@@ -17,6 +18,7 @@ const plainWorkloads: ReadonlyArray<Workload> = [
   durable,
   embeddedWatch,
   feedHistory,
+  recovery,
   ...disturbedWorkloads
 ]
 
@@ -31,6 +33,7 @@ const withoutLate = [
   "disturbed",
   "health",
   "leases",
+  "recovery",
   "deploys",
   "durable",
   "embedded-watch"

@@ -2,9 +2,9 @@
  * The status port of a store: status, configuration, metrics, regions and events over HTTP/1.1. It is read-only. The paths, and
  * the parts of /config that TiKV's test suites read, are the same as in TiKV.
  */
-import type { PeerProgress, RegionStatus } from "@reefkv/core"
+import type { PeerProgress } from "@reefkv/core"
 import type { ListenError } from "@reefkv/grpc"
-import { compareBytes, fromHex, hex, type metapb } from "@reefkv/wire"
+import { compareBytes, fromHex } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { refusalOfCall } from "../../access/guardBindings.ts"
 import { PortAccess } from "../../access/PortAccess.ts"
@@ -15,6 +15,7 @@ import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpSe
 import { listen, type OnePort } from "../../port/OnePort.ts"
 import { HttpRefusal, idParam, type Route, refuse } from "../../port/Routes.ts"
 import { regionLocks } from "./regionLocks.ts"
+import { replicaJson } from "./replicaJson.ts"
 import type { StatusSource } from "./StatusSource.ts"
 import { storeMetrics } from "./storeMetrics.ts"
 import { storeReadiness } from "./storeReasons.ts"
@@ -71,7 +72,7 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
           const from = fromHex(digits)
           const page =
             from.length === 0 ? regions : regions.filter(({ region }) => compareBytes(region.startKey, from) >= 0)
-          return Effect.succeed(json({ count: regions.length, regions: page.slice(0, REGIONS_MAX).map(regionJson) }))
+          return Effect.succeed(json({ count: regions.length, regions: page.slice(0, REGIONS_MAX).map(replicaJson) }))
         })
     },
     /** The Raft state of this store's replica of a region. A leader also returns the progress of all replicas. */
@@ -83,7 +84,7 @@ export const statusRoutes = (source: StatusSource): ReadonlyArray<Route> => {
           const region = source.router.region(id)
           return region === undefined
             ? refuse(404, `region ${id} has no peer on this store`)
-            : Effect.succeed(json({ ...regionJson(region), progress: source.router.progress(id).map(progressJson) }))
+            : Effect.succeed(json({ ...replicaJson(region), progress: source.router.progress(id).map(progressJson) }))
         })
     },
     /** The newest `limit` entries of a region's Raft log, or the entries that start at the index `from`. */
@@ -152,38 +153,10 @@ const configJson = (source: StatusSource) => ({
 
 const kebab = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
-const peerJson = (peer: metapb.Peer) => ({ id: peer.id, store_id: peer.storeId, role: peer.role })
-
 const progressJson = ({ matchIndex, nextIndex, peerId, state, storeId }: PeerProgress) => ({
   peer_id: peerId,
   store_id: storeId,
   match_index: matchIndex,
   next_index: nextIndex,
   state
-})
-
-/** Keys are upper-case hex, because JSON text cannot hold all bytes. */
-const regionJson = (status: RegionStatus) => ({
-  id: status.region.id,
-  start_key: hex(status.region.startKey),
-  end_key: hex(status.region.endKey),
-  epoch: {
-    conf_ver: status.region.regionEpoch?.confVer ?? 0,
-    version: status.region.regionEpoch?.version ?? 0
-  },
-  peers: status.region.peers.map(peerJson),
-  peer_id: status.peerId,
-  leader_peer_id: status.leaderPeerId,
-  pending_peer_ids: status.pendingPeerIds,
-  role: status.role,
-  term: status.term,
-  applied_index: status.appliedIndex,
-  commit_index: status.commitIndex,
-  last_index: status.lastIndex,
-  last_term: status.lastTerm,
-  truncated_index: status.truncatedIndex,
-  damage: status.damage ?? null,
-  checked: status.checked === undefined ? null : { index: status.checked.index, hash: hex(status.checked.hash) },
-  approximate_bytes: status.approximateBytes,
-  approximate_keys: status.approximateKeys
 })

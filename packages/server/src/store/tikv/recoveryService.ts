@@ -15,7 +15,7 @@ const responseOf = (answer: RecoveryAnswer): recoverypb.RecoveryResponse =>
 export const recoveryBindings = Effect.fnUntraced(function* (parts: {
   readonly clusterId: ClusterId
   readonly router: RouterService
-  readonly scheduler: SchedulerClientService
+  readonly scheduler: Pick<SchedulerClientService, "allocId">
 }): Effect.fn.Return<ReadonlyArray<Binding>, never, Scope.Scope> {
   const { clusterId, router, scheduler } = parts
   const binder = yield* makeEffectBinder()

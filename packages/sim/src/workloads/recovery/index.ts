@@ -1,0 +1,148 @@
+/**
+ * Destroys most voters of a region or most schedulers, and then follows docs/guide/recovery.md with the code of `ctl`.
+ * The command may be killed and run again, and its requests may arrive twice. The rules:
+ *
+ * - After a success, every range answers a read at once, and every key can be written.
+ * - No key ever has two leaders that serve it, and no region that served at the dry run is forced.
+ * - A range is called lost only if no survivor has a replica of it.
+ * - The dry run has named every range that loses an acknowledged write.
+ * - A write that an intact replica on a survivor had applied is kept, unless the dry run called its range stranded.
+ */
+import { carryOutRecovery, dryRun, type HexRange, type Plan } from "@reefkv/ctl/internal/recovery"
+import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
+import { hex } from "@reefkv/wire"
+import { Effect } from "effect"
+import type { Workload } from "../../Workload.ts"
+import { calmOptions } from "../scenarios/calm.ts"
+import { bytesOf, Steps } from "../scenarios/steps.ts"
+import { destroyStores } from "./disaster.ts"
+import { hasIntactReplica, Ledger, letters } from "./Ledger.ts"
+import { runCommand } from "./runCommand.ts"
+import { destroySchedulers, keepAlone } from "./schedulers.ts"
+import { simAccess } from "./simAccess.ts"
+
+/** The stores that join after the recovery. */
+const newStores = 3
+
+const covers = (ranges: ReadonlyArray<HexRange>, key: string): boolean => {
+  const bytes = hex(bytesOf(key))
+  return ranges.some(({ end, start }) => start <= bytes && (end === "" || bytes < end))
+}
+
+/** The id of the region whose leader answers a read of the key, for each key that has one. */
+const servingNow = (s: Steps): ReadonlyMap<string, number> => {
+  const reads = letters.flatMap((key) => {
+    const led = s.leads(key)
+    return led === undefined ? [] : [{ key, id: led.region.id, asked: s.askRead(led.store, led.region, key) }]
+  })
+  return new Map(reads.filter(({ asked }) => s.answerOf(asked)._tag === "Read").map(({ id, key }) => [key, id]))
+}
+
+/**
+ * Replaces the checkers that remember what the dead stores did, because a recovery may repeat their terms, indexes and
+ * epochs. A new scheduler group also forgets operators and heartbeats.
+ */
+const forgetThePast = (s: Steps): void => {
+  const { cluster, world } = s
+  const regions = new Regions(world)
+  regions.mayBeDamaged = () => true
+  cluster.checkers.push(new Elections(world), regions, new Replicas(world))
+}
+
+const watchLeases = (s: Steps): void => {
+  const keys = letters.map(bytesOf)
+  s.cluster.checkers.push({
+    probeScheduler: () => {
+      for (const key of keys) {
+        const serving = s.cluster.runningStores.filter(({ running }) => running!.router.readNow(key) !== undefined)
+        if (serving.length > 1)
+          s.world.fail(`${serving.map(({ host }) => host.name).join(" and ")} serve key ${hex(key)}`)
+      }
+    }
+  })
+}
+
+const checkPlan = (s: Steps, plan: Plan): void => {
+  const survivors = s.cluster.runningStores
+  for (const key of letters) {
+    const holder = survivors.find(({ running }) => running!.router.regionByKey(bytesOf(key)) !== undefined)
+    const kind = holder !== undefined && hasIntactReplica(holder, key) ? "an intact" : "a damaged"
+    s.assert(
+      !covers(plan.lost, key) || holder === undefined,
+      `${key} is called lost, but ${holder?.host.name} has ${kind} replica`
+    )
+  }
+}
+
+const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>): void => {
+  const { cluster, rng, run } = s
+  const ids = dead.map(({ storeId }) => storeId)
+  s.forMs(cluster.options.scheduler.storeDisconnectedMs! + rng.between(100, 600))
+  s.until("the other stores run", () => s.stores.every((one) => !one.wanted || cluster.runningStores.includes(one)))
+  const access = simAccess(s, rng.pick([0, 0.5]))
+  const served = new Set(servingNow(s).values())
+  const plan = runCommand(s, dryRun(access, ids))
+  s.world.log(`dry run: ${JSON.stringify(plan)}`)
+  checkPlan(s, plan)
+  const held = new Set(ledger.heldBy(cluster.runningStores))
+  s.onEvent((event) => {
+    if (event.type !== "ConfChangeApplied" || !event.summary.endsWith("are given up")) return
+    run.count("forcedRegions")
+    if (served.has(event.regionId)) s.world.fail(`region ${event.regionId} was forced although it served`)
+  })
+  const command = (options: { readonly createsEmpty: boolean }) =>
+    Effect.andThen(dryRun(access, ids), carryOutRecovery(access, { ids, ...options }))
+  const options = { createsEmpty: plan.lost.length > 0 }
+  if (rng.chance(0.3)) runCommand(s, Effect.timeoutOption(command(options), rng.between(10, 700)))
+  const done = runCommand(s, command(options))
+  s.assert(done.lost.length === 0, `the dry run did not name these lost ranges: ${JSON.stringify(done.lost)}`)
+  if (done.created.length > 0) run.count("createdEmpty")
+  const serving = servingNow(s)
+  const silent = letters.filter((key) => !serving.has(key))
+  s.assert(silent.length === 0, `the command reported success, but no leader serves ${silent.join(", ")}`)
+  for (const key of ledger.acknowledged) {
+    if (s.local(s.leader(key).store, key) === key) continue
+    run.count("lostWrites")
+    s.assert(covers([...plan.kept, ...plan.lost], key), `${key} is lost, and the dry run did not name it`)
+    s.assert(!held.has(key), `${key} is lost, although a survivor had it`)
+  }
+}
+
+export const recovery: Workload = {
+  name: "recovery",
+  what: "most stores of a region or most schedulers die during a change, and the commands of the guide recover them",
+  options: (seed) => {
+    const rng = new Rng(`recovery options ${seed}`)
+    const maxReplicas = rng.pick([3, 3, 5])
+    return calmOptions(seed, {
+      stores: maxReplicas + rng.between(0, 2) + newStores,
+      members: rng.chance(0.15) ? 3 : 0,
+      keys: 4,
+      disk: { hasDigests: true },
+      store: { hibernateAfterTicks: rng.pick([0, 15]), scrubIntervalMs: 150, stalePeerCheckMs: rng.pick([600, 2_500]) },
+      scheduler: { maxReplicas, storeDisconnectedMs: 600 }
+    })
+  },
+  play: (run) => {
+    const { cluster } = run
+    const spares = cluster.stores.slice(-newStores)
+    for (const store of spares) store.wanted = false
+    run.start()
+    const s = new Steps(run)
+    s.haltScheduling(true)
+    cluster.regions.mayBeDamaged = () => true
+    watchLeases(s)
+    const ledger = new Ledger(s)
+    const dead = destroyStores(s, ledger)
+    const outdated: ReadonlyArray<unknown> = [cluster.elections, cluster.regions, cluster.replicas, cluster.merges]
+    cluster.checkers.splice(0, Number.POSITIVE_INFINITY, ...cluster.checkers.filter((one) => !outdated.includes(one)))
+    if (cluster.group !== undefined) keepAlone(s, destroySchedulers(s, cluster.group))
+    if (s.rng.chance(0.7)) s.haltScheduling(false)
+    recoverStores(s, ledger, dead)
+    forgetThePast(s)
+    for (const key of letters) s.put(`${key}/after`, "1")
+    const missing = Math.max(0, cluster.options.scheduler.maxReplicas! - cluster.runningStores.length)
+    for (const store of spares.slice(0, missing)) store.wanted = true
+    s.end()
+  }
+}
