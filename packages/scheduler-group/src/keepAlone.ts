@@ -1,7 +1,8 @@
 /** Recovers a group that has permanently lost its majority: one member removes all others without a quorum. */
 import type { RouterService } from "@reefkv/core"
+import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import { epochOf } from "@reefkv/wire"
+import { epochOf, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { LocalMember } from "./LocalMember.ts"
 import { regionId } from "./records.ts"
@@ -34,9 +35,11 @@ export const keepAlone = Effect.fnUntraced(function* (member: LocalMember): Effe
 
 const giveUpOthers = Effect.fnUntraced(function* ({ saveMayLackWrites, view }: LocalMember, router: RouterService) {
   const refuse = (why: string) => schedulerError("refused", `scheduler ${view.self.name} keeps its group: ${why}`)
-  const voters = view.voters()
-  const alive = voters.filter(({ isHealthy }) => isHealthy)
-  if (alive.length * 2 > voters.length) {
+  const peers = router.region(regionId)?.region.peers ?? []
+  const alive = view
+    .members()
+    .filter(({ id, isHealthy }) => isHealthy && peers.some((one) => one.id === id && isVoter(one)))
+  if (isQuorum(confStateOf({ peers }), (id) => alive.some((one) => one.id === id))) {
     return yield* refuse(`a majority answers (${alive.map(({ name }) => name).join(", ")})`)
   }
   yield* saveMayLackWrites(true)

@@ -38,6 +38,7 @@ export const ownMethods: ReadonlyArray<string> = [
   "/pdpb.PD/RaiseTimestamps",
   "/pdpb.PD/UpdateBackupState",
   "/recoverypb.Recovery/CreateRegion",
+  "/recoverypb.Recovery/DiscardReplica",
   "/recoverypb.Recovery/KeepReplica",
   "/tikvpb.Tikv/KvRead"
 ]

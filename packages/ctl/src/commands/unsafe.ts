@@ -9,7 +9,7 @@ import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { switchFlag } from "../flags.ts"
 import { Progress } from "../Progress.ts"
-import { describePlan, lostText } from "../recovery/describePlan.ts"
+import { describePlan, lostText, strandedText } from "../recovery/describePlan.ts"
 import { accessOverNetwork } from "../recovery/overNetwork.ts"
 import { carryOutRecovery, dryRun as planOf } from "../recovery/removeFailedStores.ts"
 import { needsReefKv, print } from "../root.ts"
@@ -21,9 +21,16 @@ const removeFailedStores = Command.make(
     ids: Argument.Int("store").pipe(Argument.withDescription("The ids of all lost stores"), Argument.atLeast(1)),
     dryRun: switchFlag("dry-run", "Change nothing. Show what would be done, and what may be lost"),
     acceptLoss: switchFlag("accept-loss", "Carry out the recovery, and accept the loss of data. This cannot be undone"),
-    createEmpty: switchFlag("create-empty", "Create empty regions for the key ranges that have no replica left")
+    createEmpty: switchFlag("create-empty", "Create empty regions for the key ranges that have no replica left"),
+    discardStranded: switchFlag(
+      "discard-stranded",
+      "With --create-empty, also replace the key ranges that have only damaged or outdated replicas left by empty regions"
+    )
   },
-  Effect.fnUntraced(function* ({ acceptLoss, createEmpty, dryRun, ids }) {
+  Effect.fnUntraced(function* ({ acceptLoss, createEmpty, discardStranded, dryRun, ids }) {
+    if (discardStranded && !createEmpty) {
+      return yield* new CtlError({ message: "--discard-stranded needs --create-empty", exitCode: 2 })
+    }
     yield* needsReefKv
     const access = yield* accessOverNetwork
     const plan = yield* planOf(access, ids)
@@ -36,22 +43,28 @@ const removeFailedStores = Command.make(
     const done = yield* carryOutRecovery(access, {
       ids,
       createsEmpty: createEmpty,
+      discardsStranded: discardStranded,
       onKept: ({ regionId }, count, total) => progress.show(count, total, `region ${regionId}`)
     }).pipe(Effect.ensuring(Effect.sync(() => progress.end())))
+    const isWhole = done.lost.length + done.stranded.length === 0
     yield* print({ failed_store_ids: ids, ...done }, () =>
       [
         `${plural(done.kept.length, "region")} recovered${done.created.length === 0 ? "" : `, ${done.created.length} recreated without data`}.`,
-        ...(done.lost.length === 0
+        ...(isWhole
           ? [
               "All keys can be read and written again. `ctl status` shows whether more stores are needed to replace the lost replicas."
             ]
+          : []),
+        ...(done.stranded.length === 0 ? [] : [strandedText(done.stranded)]),
+        ...(done.lost.length === 0
+          ? []
           : [
               "No replica is left of these keys. Repeat the command with --create-empty to make them writable again:",
               lostText(done.lost)
             ])
       ].join("\n")
     )
-    if (done.lost.length > 0) return yield* new CtlError({ message: "" })
+    if (!isWhole) return yield* new CtlError({ message: "" })
   }, Effect.scoped)
 ).pipe(
   Command.withDescription(

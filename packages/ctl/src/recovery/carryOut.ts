@@ -3,7 +3,7 @@ import { fromHex, metapb, recoverypb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { PdStore } from "../pdFormats.ts"
 import type { ClusterAccess } from "./ClusterAccess.ts"
-import type { Kept, Lost } from "./plan.ts"
+import type { Held, Kept, Lost } from "./plan.ts"
 
 const ANSWER_MS = 10_000
 const { methods } = services.Recovery
@@ -18,15 +18,23 @@ const outcomeOf = ({ isTemporary, refusal, region }: recoverypb.RecoveryResponse
   region === undefined ? { reason: refusal, isTemporary } : undefined
 
 export const storeRequests = (access: ClusterAccess, clusterId: bigint) => ({
-  keep: (store: PdStore, { epoch, nextEpoch, regionId, term }: Kept) => {
+  keep: (store: PdStore, { end, epoch, nextEpoch, regionId, start, term, unusablePeerIds }: Kept) => {
     const request = recoverypb.KeepReplicaRequest.create({
       clusterId,
       regionId,
       epoch: metapb.RegionEpoch.create(epoch),
       nextEpoch: metapb.RegionEpoch.create(nextEpoch),
-      term
+      term,
+      unusablePeerIds: [...unusablePeerIds],
+      startKey: fromHex(start),
+      endKey: fromHex(end)
     })
     return Effect.map(access.call(store, methods.KeepReplica, request, ANSWER_MS), outcomeOf)
+  },
+  discard: (store: PdStore, { confVer, regionId, replica, version }: Held) => {
+    const epoch = metapb.RegionEpoch.create({ confVer, version })
+    const request = recoverypb.DiscardReplicaRequest.create({ clusterId, regionId, peerId: replica.peer_id, epoch })
+    return Effect.map(access.call(store, methods.DiscardReplica, request, ANSWER_MS), outcomeOf)
   },
   create: (store: PdStore, { end, start, version }: Lost) => {
     const request = recoverypb.CreateRegionRequest.create({

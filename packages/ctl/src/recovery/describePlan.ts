@@ -3,7 +3,7 @@
 import { plural } from "@reefkv/backup/internal/data"
 import { showEnd, showStart } from "../keys.ts"
 import { table } from "../table.ts"
-import type { Lost, Plan } from "./plan.ts"
+import type { Lost, Plan, Stranded } from "./plan.ts"
 
 /** Longer lists are truncated in the table. `--json` prints all rows. */
 const ROWS_MAX = 100
@@ -20,7 +20,21 @@ export const lostText = (lost: ReadonlyArray<Lost>): string =>
     ["REGION", "START", "END"]
   )
 
-export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept, lost }: Plan): string => {
+export const strandedText = (stranded: ReadonlyArray<Stranded>): string =>
+  [
+    "Only damaged or outdated replicas are left of these keys, and no region can continue from them. Copy the directories of these stores if you want to salvage the data. --create-empty --discard-stranded deletes the replicas, and makes empty regions:",
+    cutRows(
+      stranded.map(({ end, regionId, start, storeIds }) => [
+        `${regionId}`,
+        showStart(start),
+        showEnd(end),
+        storeIds.join(" ")
+      ]),
+      ["REGION", "START", "END", "STORES"]
+    )
+  ].join("\n")
+
+export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept, lost, stranded }: Plan): string => {
   const stores = failed.length === 1 ? `Store ${failed[0]}` : `Stores ${failed.join(", ")}`
   return [
     `${stores} would be removed permanently. Delete their data: they must never run again.`,
@@ -46,6 +60,12 @@ export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept
             ["REGION", "START", "END", "KEPT", "LAST ENTRY", "REPLACED"]
           )
         ]),
+    ...kept
+      .flatMap(({ mismatch, regionId }) =>
+        mismatch === undefined ? [] : [`The best replica of region ${regionId} is damaged: ${mismatch}`]
+      )
+      .slice(0, ROWS_MAX),
+    ...(stranded.length === 0 ? [] : [strandedText(stranded)]),
     ...(lost.length === 0
       ? []
       : [

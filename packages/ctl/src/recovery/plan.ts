@@ -1,23 +1,27 @@
 /**
- * Plans a recovery. It picks the replica to keep for each region that has lost its quorum permanently, and finds the
- * key ranges that have no replica left.
+ * Plans a recovery. Every key ends up in exactly one of four groups:
  *
- * A region's newest member list is the one with the highest conf_ver, whether the scheduler or a replica reports it. If
- * that list has no quorum without the failed stores, the plan keeps the replica with the most up-to-date log, comparing
- * first the term of the last entry and then its index. That replica has every entry that any other surviving replica
- * has acknowledged. A replica that has not applied a split can overlap newer regions; it is kept only if those regions
- * have no replica left.
+ * - *Healthy*: the survivors of its region can elect a leader (survivors.ts). The region is left as it is.
+ * - *Kept*: the region continues from its best surviving replica. Where the ranges of regions overlap, because a
+ *   replica has missed a split or a merge, the higher version gets the keys, and the older replica is cut to the rest.
+ * - *Stranded*: a survivor has data of the key, but no region can continue from that replica.
+ * - *Lost*: no survivor has data of the key.
+ *
+ * The scheduler's regions may be ahead of the survivors or behind them. They only name the lost ranges, and give the
+ * epochs and terms that the recovered regions must exceed.
  */
-import { metapb } from "@reefkv/wire"
 import type { PdRegion } from "../pdFormats.ts"
-import type { Replica } from "../raft/Replica.ts"
-import { type HexRange, overlap, without } from "./ranges.ts"
+import { allKeys, byStart, common, contains, type HexRange, overlapSearch, without } from "./ranges.ts"
+import { bestFirst, canCut, canElect, type IsUnseen, isHalted, type OnStore, unusableFor } from "./survivors.ts"
+
+export type { OnStore } from "./survivors.ts"
 
 export interface Epoch {
   readonly version: number
   readonly confVer: number
 }
 
+/** The range is the most that the replica may keep. */
 export interface Kept extends HexRange {
   readonly regionId: number
   readonly storeId: number
@@ -26,7 +30,7 @@ export interface Kept extends HexRange {
    * The epoch after the recovery. It is newer than every known epoch of this region and of the regions that overlap it.
    */
   readonly nextEpoch: Epoch
-  /** The highest term that the scheduler knows. */
+  /** The highest term that the scheduler or a survivor knows. */
   readonly term: number
   readonly lastTerm: number
   readonly lastIndex: number
@@ -35,124 +39,213 @@ export interface Kept extends HexRange {
    * replica.
    */
   readonly otherStoreIds: ReadonlyArray<number>
+  /** The members that cannot vote for the kept replica, although their stores have not failed. */
+  readonly unusablePeerIds: ReadonlyArray<number>
+  /** Why the replica has wrong rows, if it has. */
+  readonly mismatch?: string
+  /** The region that must first finish a split or a merge, because the outcome decides who has these keys. */
+  readonly waitsFor?: number
 }
 
 export interface Lost extends HexRange {
-  /** The region that had these keys. */
+  /** The region that had these keys, or 0 if the scheduler knows none. */
   readonly regionId: number
   /** The epoch version for the new, empty region. It is higher than every known version for these keys. */
   readonly version: number
 }
 
+export interface Stranded extends Lost {
+  /** The stores whose replicas of these keys are damaged, or belong to a region that continues without the keys. */
+  readonly storeIds: ReadonlyArray<number>
+}
+
 export interface Plan {
   readonly kept: ReadonlyArray<Kept>
   readonly lost: ReadonlyArray<Lost>
+  readonly stranded: ReadonlyArray<Stranded>
   /** The number of regions that still have a quorum. */
   readonly healthyCount: number
-}
-
-export interface OnStore {
-  readonly storeId: number
-  readonly replica: Replica
 }
 
 /** What the scheduler or a replica knows of a region. */
 interface View extends HexRange, Epoch {
   readonly regionId: number
-  readonly members: ReadonlyArray<{ readonly storeId: number; readonly role: number }>
+  readonly term: number
+}
+export type Held = View & OnStore
+
+/** A region that wants the keys of its range. */
+interface Claim extends View {
+  /** The replicas that it can continue from, best first. Undefined if it needs no recovery. */
+  readonly choices: ReadonlyArray<Held> | undefined
+  readonly isFrozen: boolean
+  /** The keys that it gets. Undefined until that is decided, and if it gets none. */
+  granted?: HexRange
 }
 
-const { PeerRole } = metapb
-
-const viewOfReplica = ({ end_key, epoch, id, peers, start_key }: Replica): View => ({
-  regionId: id,
-  start: start_key,
-  end: end_key,
-  version: epoch.version,
-  confVer: epoch.conf_ver,
-  members: peers.map(({ role, store_id }) => ({ storeId: store_id, role }))
+export const heldOf = ({ replica, storeId }: OnStore): Held => ({
+  storeId,
+  replica,
+  regionId: replica.id,
+  start: replica.start_key,
+  end: replica.end_key,
+  version: replica.epoch.version,
+  confVer: replica.epoch.conf_ver,
+  term: replica.term
 })
 
-const roles: Readonly<Record<string, number>> = PeerRole
-const viewOfKnown = ({ end_key, epoch, id, peers, start_key }: PdRegion): View => ({
+const viewOfKnown = ({ end_key, epoch, id, start_key, term }: PdRegion): View => ({
   regionId: id,
   start: start_key,
   end: end_key,
   version: epoch.version ?? 0,
   confVer: epoch.conf_ver ?? 0,
-  members: peers.map(({ is_learner, role_name, store_id }) => ({
-    storeId: store_id,
-    role: is_learner === true ? PeerRole.Learner : (roles[role_name ?? "Voter"] ?? PeerRole.Voter)
-  }))
+  term: term ?? 0
 })
 
-const most = <A>(all: ReadonlyArray<A>, ahead: (a: A, b: A) => number): A | undefined =>
-  all.reduce<A | undefined>((best, one) => (best === undefined || ahead(one, best) > 0 ? one : best), undefined)
+const highest = (views: ReadonlyArray<View>, field: "version" | "confVer" | "term"): number =>
+  views.reduce((most, view) => Math.max(most, view[field]), 0)
 
-/** In a joint state, the old and the new voters both need a majority. */
-const hasQuorum = ({ members }: View, failed: ReadonlySet<number>): boolean =>
-  [PeerRole.DemotingVoter, PeerRole.IncomingVoter].every((joint) => {
-    const voters = members.filter(({ role }) => role === PeerRole.Voter || role === joint)
-    return voters.filter(({ storeId }) => !failed.has(storeId)).length * 2 > voters.length
-  })
+/**
+ * The claim of a region that has survivors. Its range is the newest that one of the eligible replicas has applied. The
+ * best log contains the entries that led to that range, and a store applies its log before it keeps a replica.
+ */
+const claimOf = (survivors: ReadonlyArray<Held>, isUnseen: IsUnseen): Claim | undefined => {
+  const choices = canElect(survivors, isUnseen) ? undefined : bestFirst(survivors).map(heldOf)
+  const eligible = choices ?? survivors.filter((one) => !isHalted(one))
+  const [newest] = eligible.toSorted((a, b) => b.version - a.version)
+  return newest && { ...newest, choices, isFrozen: (newest.replica.merging_into ?? null) !== null }
+}
 
-/** `replicas` must contain all replicas of all stores that have not failed. */
+/** Decides the keys of the claims, newest first. Returns the replica that each region without a quorum keeps. */
+const grant = (claims: ReadonlyArray<Claim>, claimsOver: (range: HexRange) => ReadonlyArray<Claim>) => {
+  const chosen = new Map<Claim, Held>()
+  const newestFirst = (a: Claim, b: Claim) => b.version - a.version || Number(!!a.choices) - Number(!!b.choices)
+  for (const claim of claims.toSorted(newestFirst)) {
+    const free = without(
+      claim,
+      claimsOver(claim).flatMap(({ granted }) => granted ?? [])
+    )
+    if (claim.choices === undefined) {
+      // The frozen source of a committed merge can still have a quorum, but never serves again.
+      if (!claim.isFrozen || free.length > 0) claim.granted = claim
+      continue
+    }
+    // A region has one range. Cutting a replica to one of several free parts would delete the data of the others.
+    const [range] = free
+    if (range === undefined || free.length > 1) continue
+    const choice = claim.choices.find((one) => canCut(one) || contains(range, one))
+    if (choice === undefined) continue
+    claim.granted = range
+    chosen.set(claim, choice)
+  }
+  return chosen
+}
+
+/**
+ * `failed` are all stores that never run again. `replicas` must contain all replicas of the stores in `seen`. A member
+ * on any other store counts as usable if the scheduler lists it.
+ */
 export const planRecovery = (
   failed: ReadonlySet<number>,
   known: ReadonlyArray<PdRegion>,
-  replicas: ReadonlyArray<OnStore>
+  replicas: ReadonlyArray<OnStore>,
+  seen: ReadonlySet<number> = new Set(replicas.map(({ storeId }) => storeId))
 ): Plan => {
-  const knownViews = known.map(viewOfKnown)
-  const views = [...knownViews, ...replicas.map(({ replica }) => viewOfReplica(replica))]
-  const byRegion = Map.groupBy(views, ({ regionId }) => regionId)
-  const served: Array<View> = []
-  const unserved: Array<number> = []
-  for (const [regionId, all] of byRegion) {
-    const newest = most(all, (a, b) => a.confVer - b.confVer || a.version - b.version)
-    if (newest === undefined || !hasQuorum(newest, failed)) unserved.push(regionId)
-    else served.push(most(all, (a, b) => a.version - b.version) ?? newest)
-  }
-  const taken: Array<HexRange> = [...served]
-  const kept: Array<Kept> = []
-  const survivors = Map.groupBy(replicas, ({ replica }) => replica.id)
-  const candidates = unserved
-    .flatMap((regionId) => furthestAhead(survivors.get(regionId) ?? []) ?? [])
-    .sort((a, b) => b.replica.epoch.version - a.replica.epoch.version)
-  for (const { replica, storeId } of candidates) {
-    const view = viewOfReplica(replica)
-    if (taken.some((range) => overlap(range, view))) continue
-    taken.push(view)
-    const version = Math.max(...views.filter((other) => overlap(other, view)).map((other) => other.version))
-    const confVer = Math.max(...(byRegion.get(replica.id) ?? []).map((other) => other.confVer))
-    kept.push({
-      regionId: replica.id,
-      start: view.start,
-      end: view.end,
+  const listed = new Set(known.flatMap(({ peers }) => peers.map(({ id }) => id)))
+  const isUnseen = ({ id, store_id }: { readonly id: number; readonly store_id: number }): boolean =>
+    !failed.has(store_id) && !seen.has(store_id) && listed.has(id)
+  const held = replicas.map(heldOf)
+  const survivors = Map.groupBy(held, ({ regionId }) => regionId)
+  const views = [...known.map(viewOfKnown), ...held]
+  const viewsOf = Map.groupBy(views, ({ regionId }) => regionId)
+  const viewsOver = overlapSearch(views)
+  const claims: ReadonlyArray<Claim> = [
+    ...[...survivors.values()].flatMap((own) => claimOf(own, isUnseen) ?? []),
+    ...known
+      .filter(({ id, peers }) => !survivors.has(id) && peers.some(isUnseen))
+      .map((region) => ({ ...viewOfKnown(region), choices: undefined, isFrozen: false }))
+  ]
+  const claimsOver = overlapSearch(claims)
+  const chosen = grant(claims, claimsOver)
+  const keptIds = new Set([...chosen.keys()].map(({ regionId }) => regionId))
+
+  const kept = [...chosen].map(([{ granted, regionId }, choice]): Kept => {
+    const { end, start } = granted ?? choice
+    const { confVer, replica, storeId, version } = choice
+    const own = viewsOf.get(regionId) ?? []
+    const others = survivors.get(regionId) ?? []
+    const rivals = [...viewsOver(choice), ...own].filter((one) => one.regionId !== regionId || one.version > version)
+    const rivalVersion = highest(rivals, "version")
+    const older = claimsOver({ start, end }).find((one) => one.choices === undefined && one.granted && !one.isFrozen)
+    const target = replica.merging_into ?? 0
+    const waitsFor = keptIds.has(target) ? target : older?.regionId
+    return {
+      regionId,
+      start,
+      end,
       storeId,
-      epoch: { version: view.version, confVer: view.confVer },
-      nextEpoch: { version: version > view.version ? version + 1 : version, confVer: confVer + 1 },
-      term: known.find(({ id }) => id === replica.id)?.term ?? 0,
+      epoch: { version, confVer },
+      nextEpoch: {
+        version: rivalVersion >= version ? rivalVersion + 1 : version,
+        confVer: highest(own, "confVer") + 1
+      },
+      term: highest(own, "term"),
       lastTerm: replica.last_term,
       lastIndex: replica.last_index,
-      otherStoreIds: (survivors.get(replica.id) ?? []).flatMap((one) => (one.storeId === storeId ? [] : [one.storeId]))
-    })
+      otherStoreIds: others.flatMap((one) => (one.storeId === storeId ? [] : [one.storeId])),
+      unusablePeerIds: unusableFor(choice, others, isUnseen).flatMap(({ id, store_id }) =>
+        failed.has(store_id) ? [] : [id]
+      ),
+      ...(typeof replica.mismatch === "string" && { mismatch: replica.mismatch }),
+      ...(waitsFor !== undefined && { waitsFor })
+    }
+  })
+
+  const taken = claims.flatMap(({ granted }) => granted ?? [])
+  // A store of 0.12 cannot cut a replica that its region has removed, so that outdated copy holds up no recovery.
+  const holders = held.filter(
+    (one) =>
+      canCut(one) ||
+      listed.has(one.replica.peer_id) ||
+      highest(viewsOf.get(one.regionId) ?? [], "confVer") === one.confVer
+  )
+  return {
+    kept: kept.sort(byStart),
+    ...describeHoles(without(allKeys, taken), known, holders, viewsOver, highest(views, "version")),
+    healthyCount: taken.length - kept.length
   }
-  const lost = knownViews
-    .filter(({ regionId }) => unserved.includes(regionId))
-    .flatMap((region) =>
-      without(region, taken).map(({ end, start }) => ({
-        regionId: region.regionId,
-        start,
-        end,
-        version: region.version + 1
-      }))
-    )
-  const byStart = (a: HexRange, b: HexRange) => (a.start < b.start ? -1 : 1)
-  return { kept: kept.sort(byStart), lost: lost.sort(byStart), healthyCount: served.length }
 }
 
-const furthestAhead = (replicas: ReadonlyArray<OnStore>): OnStore | undefined =>
-  most(
-    replicas.filter(({ replica }) => replica.damage === null),
-    ({ replica: a }, { replica: b }) => a.last_term - b.last_term || a.last_index - b.last_index
-  )
+/** Divides the ranges that no region gets into lost and stranded ones, at the bounds of the scheduler's regions. */
+const describeHoles = (
+  holes: ReadonlyArray<HexRange>,
+  known: ReadonlyArray<PdRegion>,
+  holders: ReadonlyArray<Held>,
+  viewsOver: (range: HexRange) => ReadonlyArray<View>,
+  versionMax: number
+): Pick<Plan, "lost" | "stranded"> => {
+  const knownOver = overlapSearch(known.map(viewOfKnown))
+  const holdersOver = overlapSearch(holders)
+  const parts = holes.flatMap((hole): ReadonlyArray<Lost> => {
+    const regions = knownOver(hole)
+    return [
+      ...regions.map((region) => {
+        const range = common(region, hole)
+        return { regionId: region.regionId, ...range, version: highest(viewsOver(range), "version") + 1 }
+      }),
+      // The scheduler has a gap if only one half of a split has reported.
+      ...without(hole, regions).map((range) => ({ regionId: 0, ...range, version: versionMax + 1 }))
+    ]
+  })
+  const lost: Array<Lost> = []
+  const stranded: Array<Stranded> = []
+  for (const part of parts.sort(byStart)) {
+    const empty = without(part, holdersOver(part))
+    for (const range of empty) lost.push({ ...part, ...range })
+    for (const range of without(part, empty)) {
+      stranded.push({ ...part, ...range, storeIds: [...new Set(holdersOver(range).map(({ storeId }) => storeId))] })
+    }
+  }
+  return { lost, stranded }
+}

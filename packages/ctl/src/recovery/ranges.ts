@@ -21,3 +21,42 @@ export const without = (range: HexRange, taken: ReadonlyArray<HexRange>): Readon
   if (range.end === "" || start < range.end) parts.push({ start, end: range.end })
   return parts
 }
+
+export const allKeys: HexRange = { start: "", end: "" }
+
+export const byStart = (a: HexRange, b: HexRange): number => (a.start < b.start ? -1 : a.start > b.start ? 1 : 0)
+
+const laterEnd = (a: string, b: string): string => (a === "" || b === "" ? "" : a > b ? a : b)
+
+/** The keys that two overlapping ranges have in common. */
+export const common = (a: HexRange, b: HexRange): HexRange => ({
+  start: a.start > b.start ? a.start : b.start,
+  end: laterEnd(a.end, b.end) === a.end ? b.end : a.end
+})
+
+export const contains = (outer: HexRange, inner: HexRange): boolean =>
+  outer.start <= inner.start && laterEnd(outer.end, inner.end) === outer.end
+
+/**
+ * Returns a search for the ranges that overlap a given one, from left to right. Comparing every region with every other
+ * would take minutes in a large cluster.
+ */
+export const overlapSearch = <A extends HexRange>(ranges: ReadonlyArray<A>): ((range: HexRange) => Array<A>) => {
+  const sorted = ranges.toSorted(byStart)
+  /** For each position, the highest end of the ranges up to it. */
+  const reach: Array<string> = []
+  for (const { end } of sorted) reach.push(laterEnd(reach.at(-1) ?? end, end))
+  return (range) => {
+    let [low, high] = [0, sorted.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (endsBefore(reach[middle]!, range.start)) low = middle + 1
+      else high = middle
+    }
+    const found: Array<A> = []
+    for (let at = low; at < sorted.length && !endsBefore(range.end, sorted[at]!.start); at++) {
+      if (overlap(sorted[at]!, range)) found.push(sorted[at]!)
+    }
+    return found
+  }
+}

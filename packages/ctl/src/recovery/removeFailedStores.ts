@@ -1,107 +1,189 @@
-/** The steps of `unsafe remove-failed-stores`. They keep no state, so the command can be killed and run again. */
-import { counted } from "@reefkv/wire/internal"
+/**
+ * The steps of `unsafe remove-failed-stores`. They keep no state in the cluster, so the command can be killed and run
+ * again. Each round reads the cluster, plans anew, and does the first of these steps that has work:
+ *
+ * 1. Keep replicas. A store first applies the replica's log, which can split or merge the region and change the plan.
+ * 2. Create empty regions, if the user has asked for them.
+ * 3. Read from every region (Serving.ts).
+ * 4. Discard the replicas of regions that no longer exist, and end.
+ */
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 import type { ClusterAccess } from "./ClusterAccess.ts"
 import { type Outcome, storeRequests } from "./carryOut.ts"
-import { type Kept, type Lost, planRecovery } from "./plan.ts"
-import { checkFailed, readSituation } from "./situation.ts"
-
-export interface RecoveryOptions {
-  readonly ids: ReadonlyArray<number>
-  readonly createsEmpty: boolean
-  readonly onKept?: (kept: Kept, count: number, total: number) => void
-}
-export type Recovered = Effect.Success<ReturnType<typeof carryOutRecovery>>
-
-export const dryRun = Effect.fnUntraced(function* (access: ClusterAccess, ids: ReadonlyArray<number>) {
-  yield* checkFailed(access, ids)
-  const { known, replicas } = yield* readSituation(access, new Set(ids))
-  return planRecovery(new Set(ids), known, replicas)
-})
+import { type Held, heldOf, type Kept, type Lost, type Plan, planRecovery, type Stranded } from "./plan.ts"
+import { overlapSearch, without } from "./ranges.ts"
+import { Serving } from "./Serving.ts"
+import { checkFailed, readSituation, type Situation } from "./situation.ts"
+import { canCut, isIntact } from "./survivors.ts"
 
 const lookMs = 300
 /** The command fails after this time without progress. It can then be repeated. */
 const stillMs = 60_000
+const reasonsShownMax = 20
 
-/**
- * Repeats `step` until it returns undefined instead of a reason to wait. If there is no progress for `stillMs`, it
- * fails with the last reason.
- */
-const untilDone = <E, R>(
-  access: ClusterAccess,
-  step: (onProgress: () => void) => Effect.Effect<string | undefined, E, R>
-) =>
-  Effect.gen(function* () {
-    let stillSince = access.nowMs()
-    const onProgress = () => {
-      stillSince = access.nowMs()
-    }
-    for (;;) {
-      const reason = yield* step(onProgress)
-      if (reason === undefined) return
-      if (access.nowMs() - stillSince > stillMs) {
-        return yield* new CtlError({ message: `no progress for a minute: ${reason}. The command can be repeated` })
-      }
-      yield* Effect.sleep(lookMs)
-    }
-  })
+export interface RecoveryOptions {
+  readonly ids: ReadonlyArray<number>
+  readonly createsEmpty: boolean
+  /** Needs `createsEmpty`, because the keys are lost as soon as their replicas are discarded. */
+  readonly discardsStranded?: boolean
+  readonly onKept?: (kept: Kept, count: number, total: number) => void
+}
 
+export interface Recovered {
+  readonly kept: ReadonlyArray<Kept>
+  readonly created: ReadonlyArray<Lost>
+  /** The ranges that still have no region. All other keys are served. */
+  readonly lost: ReadonlyArray<Lost>
+  readonly stranded: ReadonlyArray<Stranded>
+}
+
+const planFor = ({ gone, known, left, replicas }: Situation): Plan =>
+  planRecovery(gone, known, replicas, new Set(left.map(({ store }) => store.id)))
+
+/** Fails if one of the stores is alive. Changes nothing. */
+export const dryRun = Effect.fnUntraced(function* (access: ClusterAccess, ids: ReadonlyArray<number>) {
+  yield* checkFailed(access, ids)
+  return planFor(yield* readSituation(access, new Set(ids)))
+})
+
+/** Call `dryRun` first. Fails, and names the regions, unless every key is served or listed in the result. */
 export const carryOutRecovery = Effect.fnUntraced(function* (
   access: ClusterAccess,
-  { createsEmpty: isCreating, ids, onKept }: RecoveryOptions
-) {
-  const failed = new Set(ids)
+  options: RecoveryOptions
+): Effect.fn.Return<Recovered, CtlError> {
   // Remove the lost stores first, so that they cannot rejoin with stale data.
-  for (const id of ids) {
+  for (const id of options.ids) {
     const { store } = yield* access.store(id)
     // An earlier, interrupted run may have removed the store already.
     if (store.state_name !== "Tombstone") yield* access.buryStore(id)
   }
-  const recovery = storeRequests(access, yield* access.clusterId)
+  const rounds = makeRounds(access, yield* access.clusterId, options)
+  let stillSinceMs = access.nowMs()
+  for (;;) {
+    const stepsBefore = rounds.steps()
+    const situation = yield* readSituation(access, new Set(options.ids))
+    const plan = planFor(situation)
+    const reasons = yield* rounds.run(situation, plan)
+    if (reasons.length === 0) return { ...rounds.changes(), lost: plan.lost, stranded: plan.stranded }
+    if (rounds.steps() !== stepsBefore) stillSinceMs = access.nowMs()
+    if (access.nowMs() - stillSinceMs > stillMs) {
+      const more = reasons.length > reasonsShownMax ? `; and ${reasons.length - reasonsShownMax} more` : ""
+      const shown = reasons.slice(0, reasonsShownMax).join("; ")
+      return yield* new CtlError({ message: `no progress for a minute: ${shown}${more}. The command can be repeated` })
+    }
+    yield* Effect.sleep(lookMs)
+  }
+})
+
+const makeRounds = (access: ClusterAccess, clusterId: bigint, options: RecoveryOptions) => {
+  const requests = storeRequests(access, clusterId)
+  const serving = new Serving(access)
   const kept = new Map<number, Kept>()
   const created: Array<Lost> = []
-  let lost: ReadonlyArray<Lost> = []
-  // Each round reads the cluster again, because a recovered replica may apply a split from its log, and the new regions
-  // have no quorum either.
-  yield* untilDone(
-    access,
-    Effect.fnUntraced(function* (onProgress) {
-      const { known, left, replicas } = yield* readSituation(access, failed)
-      const plan = planRecovery(failed, known, replicas)
-      let waiting: Outcome
-      for (const one of plan.kept) {
-        const store = left.find(({ store }) => store.id === one.storeId)
-        const outcome = store === undefined ? undefined : yield* recovery.keep(store, one)
-        if (outcome === undefined) {
-          kept.set(one.regionId, one)
-          const total = new Set([...kept.keys(), ...plan.kept.map(({ regionId }) => regionId)]).size
-          onKept?.(one, kept.size, total)
-          onProgress()
-        } else waiting = { ...outcome, reason: `region ${one.regionId} on store ${one.storeId}: ${outcome.reason}` }
-      }
-      if (plan.kept.length > 0) return waiting?.reason ?? "the regions start"
-      lost = plan.lost
-      if (lost.length > 0 && isCreating) {
-        for (const one of lost) {
-          // Try the stores in turn. A store refuses if it has a replica that overlaps the range.
-          for (const store of left) {
-            waiting = yield* recovery.create(store, one)
-            if (waiting !== undefined) continue
-            created.push(one)
-            onProgress()
-            break
-          }
-        }
-        return waiting?.reason ?? "the new regions start"
-      }
-      const unknown = planRecovery(failed, known, []).lost.filter(
-        ({ regionId }) => !lost.some((one) => one.regionId === regionId)
+  /** Pairs of a store and the start of a range that the store has refused to create. */
+  const refusals = new Set<string>()
+  let holesBefore = ""
+
+  const storeOf = ({ left }: Situation, id: number) => left.find(({ store }) => store.id === id)!
+
+  const keepAll = Effect.fnUntraced(function* (situation: Situation, plan: Plan) {
+    const total = new Set([...kept.keys(), ...plan.kept.map(({ regionId }) => regionId)]).size
+    const reasons: Array<string> = []
+    for (const one of plan.kept) {
+      const outcome: Outcome =
+        one.waitsFor === undefined
+          ? yield* requests.keep(storeOf(situation, one.storeId), one)
+          : { reason: `it waits for region ${one.waitsFor}`, isTemporary: true }
+      reasons.push(`region ${one.regionId} on store ${one.storeId}: ${outcome?.reason ?? "it starts"}`)
+      if (outcome !== undefined) continue
+      kept.set(one.regionId, one)
+      serving.forget()
+      options.onKept?.(one, kept.size, total)
+    }
+    return reasons
+  })
+
+  const discardAll = (situation: Situation, replicas: Iterable<Held>) =>
+    Effect.forEach([...replicas].filter(canCut), (one) => requests.discard(storeOf(situation, one.storeId), one))
+
+  /**
+   * Asks only one store for a range in a round, and every run of the command asks the stores in the same order. If a
+   * late request has created the region meanwhile, that store refuses, and the next round finds the region.
+   */
+  const createAll = Effect.fnUntraced(function* (situation: Situation, holes: ReadonlyArray<Lost>) {
+    const heldOver = overlapSearch(situation.replicas.map(heldOf))
+    const reasons: Array<string> = []
+    for (const hole of holes) {
+      const name = `the empty region in place of region ${hole.regionId}`
+      const holders = heldOver(hole)
+      const store = situation.left.find(
+        ({ store: { id } }) => !refusals.has(`${id} ${hole.start}`) && !holders.some(({ storeId }) => storeId === id)
       )
-      return unknown.length === 0
-        ? undefined
-        : `the scheduler has no report of ${counted(unknown.length, "region")} yet`
-    })
+      if (store === undefined || holders.some(canCut)) {
+        reasons.push(`${name}: stores have old replicas of these keys, or have refused. Add a store if this lasts`)
+        continue
+      }
+      const outcome = yield* requests.create(store, hole)
+      if (outcome === undefined) created.push(hole)
+      else if (!outcome.isTemporary) refusals.add(`${store.store.id} ${hole.start}`)
+      reasons.push(`${name}: ${outcome?.reason ?? "it starts"}`)
+    }
+    return reasons
+  })
+
+  /** Returns why another round is needed, or nothing. */
+  const run = Effect.fnUntraced(function* (situation: Situation, plan: Plan) {
+    const held = situation.replicas.map(heldOf)
+    const givenUp = options.discardsStranded === true ? plan.stranded : []
+    const unwanted = [...new Set(givenUp.flatMap(overlapSearch(held)))]
+    if (plan.kept.length > 0) {
+      holesBefore = ""
+      // An intact replica may still get its keys back, but a damaged one can block the merge of a kept replica.
+      yield* discardAll(
+        situation,
+        unwanted.filter((one) => !isIntact(one))
+      )
+      return yield* keepAll(situation, plan)
+    }
+    // The stores are not read at the same instant, so a replica that moves can be missed. Believe only two readings.
+    const holes = [...plan.lost, ...plan.stranded]
+    const isConfirmed = holes.length === 0 || JSON.stringify(holes) === holesBefore
+    holesBefore = JSON.stringify(holes)
+    if (!isConfirmed) return holes.map(({ regionId }) => `the replicas of region ${regionId} are changing`)
+    const wanted = [...(options.createsEmpty ? plan.lost : []), ...givenUp]
+    yield* discardAll(situation, unwanted)
+    if (wanted.length > 0) return yield* createAll(situation, wanted)
+    const reasons = yield* serving.check(situation, holes)
+    if (reasons.length === 0) yield* discardAll(situation, leftovers(situation, held, holes))
+    return reasons
+  })
+
+  return {
+    run,
+    /** A text that changes with every step forward. */
+    steps: () => `${kept.size} ${created.length} ${serving.provenCount}`,
+    changes: () => ({ kept: [...kept.values()], created })
+  }
+}
+
+/**
+ * The replicas of regions whose keys all belong to newer regions. The stores that could have told them so are dead, and
+ * they would keep their own stores from ever receiving those keys.
+ */
+const leftovers = (
+  { known }: Situation,
+  held: ReadonlyArray<Held>,
+  holes: ReadonlyArray<Lost>
+): ReadonlyArray<Held> => {
+  const ids = new Set(known.map(({ id }) => id))
+  const knownOver = overlapSearch(
+    known.map(({ end_key, epoch, start_key }) => ({ start: start_key, end: end_key, epoch }))
   )
-  return { kept: [...kept.values()], created, lost }
-})
+  const holesOver = overlapSearch(holes)
+  return held.filter((one) => {
+    if (ids.has(one.regionId) || holesOver(one).length > 0) return false
+    const over = knownOver(one)
+    return over.some(({ epoch }) => (epoch.version ?? 0) > one.version) && without(one, over).length === 0
+  })
+}

@@ -6,7 +6,8 @@
  * joint state this must hold for the old and for the new voters. The quorum cannot be judged from the region's own
  * heartbeats, because a region without a quorum has no leader that sends them.
  */
-import { metapb, type pdpb, type RegionId, type StoreId } from "@reefkv/wire"
+import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDamagedPeer, isForgottenPeer, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"
 import type { Liveness } from "../contract/SchedulerService.ts"
@@ -28,16 +29,9 @@ export class Affected {
   }
 }
 
-const { PeerRole } = metapb
-
-/** Returns the old and the new voters of a joint state. Outside a joint state, both lists are equal. */
-const quorumsOf = (peers: ReadonlyArray<metapb.Peer>): ReadonlyArray<ReadonlyArray<metapb.Peer>> => [
-  peers.filter(({ role }) => role === PeerRole.Voter || role === PeerRole.DemotingVoter),
-  peers.filter(isVoter)
-]
-
 const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray<StoreId>): boolean =>
-  quorumsOf(peers).every((group) => group.filter(({ storeId }) => !lost.includes(storeId)).length * 2 > group.length)
+  lost.length === 0 ||
+  isQuorum(confStateOf({ peers }), (id) => peers.some((peer) => peer.id === id && !lost.includes(peer.storeId)))
 
 /**
  * True if the region still serves requests with the votes of its damaged replicas. A quorum is not enough: some voter

@@ -232,14 +232,14 @@ export const inRepair: MutantsByName = {
     what: "a region that goes on from one replica does not replace the regions into which the others had split it",
     workload: "scenario/lost-quorum/two-of-three",
     in: "keepAlone",
-    from: "Math.max(freeze === undefined ? version : version + 1, request.next.version)",
+    from: "Math.max(freeze === undefined && cutOff.length === 0 ? version : version + 1, request.next.version)",
     to: "version"
   },
   "recovered-beside-its-quorum": {
     what: "a store gives up members that are alive, so that a region is served twice",
     workload: "scenario/lost-quorum/stores-that-live",
     in: "refusalOf",
-    from: "alive.length * 2 > voters.length",
+    from: "isQuorum(confStateOf(peer.region), (id) => alive.some((one) => one.id === id))",
     to: "voters.length < 0"
   },
   "older-copy-votes": {

@@ -17,6 +17,7 @@ import { inLive } from "./inLive.ts"
 import { inMerges } from "./inMerges.ts"
 import { inPlacement } from "./inPlacement.ts"
 import { inRaft } from "./inRaft.ts"
+import { inRecovery } from "./inRecovery.ts"
 import { inReferences } from "./inReferences.ts"
 import { inRepair } from "./inRepair.ts"
 import { inRerunLocks } from "./inRerunLocks.ts"
@@ -35,6 +36,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inMerges,
   inServices,
   inRepair,
+  inRecovery,
   inPlacement,
   inBurial,
   inDisturbances,

@@ -18,6 +18,11 @@ export interface KeepReplicaRequest {
   /** The lowest epoch and term afterwards. */
   nextEpoch: metapb.RegionEpoch | undefined
   term: number
+  /** Members on running stores that cannot vote for this replica, for example because they are halted. */
+  unusablePeerIds: number[]
+  /** The replica gives up its keys outside this range. */
+  startKey: Uint8Array
+  endKey: Uint8Array
 }
 
 function makeKeepReplicaRequest(partial: Partial<KeepReplicaRequest> = {}): KeepReplicaRequest {
@@ -26,11 +31,28 @@ function makeKeepReplicaRequest(partial: Partial<KeepReplicaRequest> = {}): Keep
     regionId: partial.regionId ?? 0,
     epoch: partial.epoch,
     nextEpoch: partial.nextEpoch,
-    term: partial.term ?? 0
+    term: partial.term ?? 0,
+    unusablePeerIds: partial.unusablePeerIds ?? [],
+    startKey: partial.startKey ?? EMPTY,
+    endKey: partial.endKey ?? EMPTY
   }
 }
 
 export function writeKeepReplicaRequest(m: KeepReplicaRequest, w: Writer): void {
+  if (m.endKey.length > 0) {
+    w.bytes(m.endKey)
+    w.tag(66)
+  }
+  if (m.startKey.length > 0) {
+    w.bytes(m.startKey)
+    w.tag(58)
+  }
+  if (m.unusablePeerIds.length > 0) {
+    const list = w.mark()
+    for (let i = m.unusablePeerIds.length - 1; i >= 0; i--) w.uint53(m.unusablePeerIds[i]!)
+    w.lengthSince(list)
+    w.tag(50)
+  }
   if (m.term !== 0) {
     w.uint53(m.term)
     w.tag(40)
@@ -63,7 +85,10 @@ export function readKeepReplicaRequest(r: Reader, end: number): KeepReplicaReque
     regionId: 0,
     epoch: undefined,
     nextEpoch: undefined,
-    term: 0
+    term: 0,
+    unusablePeerIds: [],
+    startKey: EMPTY,
+    endKey: EMPTY
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -89,8 +114,23 @@ export function readKeepReplicaRequest(r: Reader, end: number): KeepReplicaReque
       case 40:
         m.term = r.uint53()
         break
+      case 48:
+        m.unusablePeerIds.push(r.uint53())
+        break
+      case 50: {
+        const to = r.enterPacked()
+        while (r.pos < to) m.unusablePeerIds.push(r.uint53())
+        r.leavePacked(to)
+        break
+      }
+      case 58:
+        m.startKey = r.bytes()
+        break
+      case 66:
+        m.endKey = r.bytes()
+        break
       default:
-        r.unknown(tag, "recoverypb.KeepReplicaRequest", [1, 2, 3, 4, 5])
+        r.unknown(tag, "recoverypb.KeepReplicaRequest", [1, 2, 3, 4, 5, 6, 7, 8])
     }
   }
   return m
@@ -101,6 +141,84 @@ export const KeepReplicaRequest: Codec<KeepReplicaRequest> = {
   create: makeKeepReplicaRequest,
   encode: writeKeepReplicaRequest,
   decode: readKeepReplicaRequest
+}
+
+/** The store destroys a replica from which no region continues. */
+export interface DiscardReplicaRequest {
+  clusterId: bigint
+  regionId: number
+  peerId: number
+  /** As the caller knows it. */
+  epoch: metapb.RegionEpoch | undefined
+}
+
+function makeDiscardReplicaRequest(partial: Partial<DiscardReplicaRequest> = {}): DiscardReplicaRequest {
+  return {
+    clusterId: partial.clusterId ?? 0n,
+    regionId: partial.regionId ?? 0,
+    peerId: partial.peerId ?? 0,
+    epoch: partial.epoch
+  }
+}
+
+export function writeDiscardReplicaRequest(m: DiscardReplicaRequest, w: Writer): void {
+  if (m.epoch !== undefined) {
+    const start = w.mark()
+    metapb.writeRegionEpoch(m.epoch, w)
+    w.lengthSince(start)
+    w.tag(34)
+  }
+  if (m.peerId !== 0) {
+    w.uint53(m.peerId)
+    w.tag(24)
+  }
+  if (m.regionId !== 0) {
+    w.uint53(m.regionId)
+    w.tag(16)
+  }
+  if (m.clusterId !== 0n) {
+    w.uint64(m.clusterId)
+    w.tag(8)
+  }
+}
+
+export function readDiscardReplicaRequest(r: Reader, end: number): DiscardReplicaRequest {
+  const m: DiscardReplicaRequest = {
+    clusterId: 0n,
+    regionId: 0,
+    peerId: 0,
+    epoch: undefined
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.clusterId = r.uint64()
+        break
+      case 16:
+        m.regionId = r.uint53()
+        break
+      case 24:
+        m.peerId = r.uint53()
+        break
+      case 34: {
+        const to = r.enter()
+        m.epoch = metapb.readRegionEpoch(r, to)
+        r.leave(to)
+        break
+      }
+      default:
+        r.unknown(tag, "recoverypb.DiscardReplicaRequest", [1, 2, 3, 4])
+    }
+  }
+  return m
+}
+
+export const DiscardReplicaRequest: Codec<DiscardReplicaRequest> = {
+  name: "recoverypb.DiscardReplicaRequest",
+  create: makeDiscardReplicaRequest,
+  encode: writeDiscardReplicaRequest,
+  decode: readDiscardReplicaRequest
 }
 
 /** A new region without data, with one replica on this store. */

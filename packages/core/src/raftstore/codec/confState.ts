@@ -15,11 +15,16 @@ import type { ConfState } from "../../raft/index.ts"
 
 const { PeerRole } = metapb
 
+/** The part of a region that decides its configuration. */
+interface Members {
+  readonly peers: ReadonlyArray<{ readonly id: number; readonly role: number }>
+}
+
 /** True while the region is in a joint configuration. */
-export const isJoint = (region: metapb.Region): boolean =>
+export const isJoint = (region: Members): boolean =>
   region.peers.some((peer) => peer.role === PeerRole.IncomingVoter || peer.role === PeerRole.DemotingVoter)
 
-export const confStateOf = (region: metapb.Region): ConfState => {
+export const confStateOf = (region: Members): ConfState => {
   const joint = isJoint(region)
   const voters: Array<number> = []
   const learners: Array<number> = []

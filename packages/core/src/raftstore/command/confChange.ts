@@ -115,14 +115,11 @@ const checkHealthyQuorum = (store: StoreState, peer: Peer, next: metapb.Region):
 }
 
 /**
- * Returns the time of the last message from the voter or from its store. The store counts too, because the peers of a
- * hibernating group send no messages.
+ * Returns the time of the last message from the voter. Its store counts only if the leader has no such time, as in a
+ * hibernating group, because the store of a halted voter keeps sending messages.
  */
 const lastHeardMs = (store: StoreState, peer: Peer, voter: metapb.Peer): number =>
-  Math.max(
-    peer.lastHeardMs?.get(voter.id) ?? Number.NEGATIVE_INFINITY,
-    store.neighbours.lastHeardMs(voter.storeId) ?? Number.NEGATIVE_INFINITY
-  )
+  peer.lastHeardMs?.get(voter.id) ?? store.neighbours.lastHeardMs(voter.storeId) ?? Number.NEGATIVE_INFINITY
 
 // ---- the new membership
 

@@ -5,7 +5,8 @@
  *      them, so all are declared committed. The peer applies them by the normal rules: also splits, whose new regions
  *      then need the same recovery.
  *   2. Once they are applied, the region gets this peer as its only member, and a higher epoch and term. The peer
- *      starts again with this state, as after a restart of the store, and elects itself.
+ *      starts again with this state, as after a restart of the store, and elects itself. If it has missed a split, it
+ *      also gives up the keys that the request excludes.
  *
  * The frozen source of a merge is unfrozen in step 2, but only after its target has decided. That may need the target's
  * recovery.
@@ -15,18 +16,36 @@
  * (peer/stalePeer.ts).
  */
 import { WriteBatch } from "@reefkv/engine"
-import { compareBytes, epochOf, eraftpb, findPeer, isVoter, metapb, type PeerId } from "@reefkv/wire"
+import {
+  compareBytes,
+  epochOf,
+  equalBytes,
+  eraftpb,
+  findPeer,
+  isVoter,
+  metapb,
+  type PeerId,
+  rangesOverlap,
+  sameEpoch
+} from "@reefkv/wire"
 import { Effect } from "effect"
-import { type Entry, EntryKind, emptyBytes, type HardState } from "../../raft/index.ts"
+import { type Entry, EntryKind, emptyBytes, type HardState, isQuorum } from "../../raft/index.ts"
 import { type Command, CommandError, decodeCommand } from "../codec/commandCodec.ts"
 import { decodeConfChange } from "../codec/confChangeCodec.ts"
+import { confStateOf } from "../codec/confState.ts"
 import type { RecoveryAnswer, RecoveryDue, RecoveryRequest } from "../contract/Recovery.ts"
 import { afterRecovery, emptyLineage, putLineage, readLineage } from "../disk/lineage.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
-import { initialApplyState, putApplyState, putRegionState, readRegionState } from "../disk/records.ts"
+import {
+  initialApplyState,
+  putApplyState,
+  putRegionState,
+  readAllRegionStates,
+  readRegionState
+} from "../disk/records.ts"
 import { failedChecksMax } from "../disk/unreadable.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
-import { refuseAll } from "../peer/destroy.ts"
+import { destroyLater, refuseAll } from "../peer/destroy.ts"
 import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
@@ -34,9 +53,15 @@ import type { StoreState } from "../state/StoreState.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
 
 type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
+type Discard = Extract<RecoveryRequest, { readonly type: "discard" }>
 
 /** A store that sent a message within this many election timeouts is alive. */
 const aliveElectionTimeouts = 2
+/**
+ * The caller's list of unusable voters counts only after this many election timeouts without a leader. The request may
+ * be late, and a missing replica may be created by a vote request, so the voters first get the time for an election.
+ */
+const leaderlessElectionTimeouts = 3
 /** The maximum size of the entries that are in memory at the same time. */
 const scanPageBytes = 1 << 20
 /**
@@ -50,6 +75,7 @@ const later = (reason: string): RecoveryAnswer => ({ _tag: "RecoveryRefused", re
 
 /** Called by the loop between two passes, so that no Ready is outstanding. */
 export const recover = Effect.fnUntraced(function* (store: StoreState, { answer, request }: RecoveryDue) {
+  if (request.type === "discard") return answer(discard(store, request))
   const { confVer, version } = request.type === "keepAlone" ? request.next : epochOf(request.region)
   const highest = Math.max(confVer, version, request.type === "keepAlone" ? request.term : 0)
   if (highest > counterMax) return answer(refused(`an epoch or a term of ${highest} is too high`))
@@ -73,12 +99,16 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
     return later(`it is merging into region ${freeze?.target.id}, which must be recovered first`)
   }
   const { confVer, version } = epochOf(region)
+  const range = keptRange(region, request)
+  if (range === undefined) return refused("the replica has none of the keys to keep")
+  const cutOff = outside(region, range)
   const next: metapb.Region = {
     ...region,
+    ...range,
     peers: [{ ...peer.meta, role: metapb.PeerRole.Voter }],
     regionEpoch: {
       confVer: Math.max(confVer + 1, request.next.confVer),
-      version: Math.max(freeze === undefined ? version : version + 1, request.next.version)
+      version: Math.max(freeze === undefined && cutOff.length === 0 ? version : version + 1, request.next.version)
     }
   }
   const term = Math.max(raft.term, request.term)
@@ -87,6 +117,10 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   if (mustReadAgain(store, peer)) return later("a read of its log has failed")
   yield* saveHardState(store, peer, hardState, cut)
   const batch = new WriteBatch()
+  for (const part of cutOff) {
+    store.outgoing.onClearing(part)
+    deleteOwnedData(store.engine, batch, ownedRange(part)!)
+  }
   putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
   putLineage(batch, next.id, afterRecovery(readLineage(store.engine.latest, region, peer), next, peer))
   yield* store.engine.write(batch, { sync: true })
@@ -97,6 +131,36 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   return { _tag: "Recovered", region: next } satisfies RecoveryAnswer as RecoveryAnswer
 })
 
+/** The part of the region's range that lies within the request's. Undefined if there is none. */
+const keptRange = ({ endKey, startKey }: metapb.Region, { within }: KeepAlone): KeepAlone["within"] => {
+  if (within === undefined) return { startKey, endKey }
+  const endsEarlier = within.endKey.length > 0 && (endKey.length === 0 || compareBytes(within.endKey, endKey) < 0)
+  const start = compareBytes(within.startKey, startKey) > 0 ? within.startKey : startKey
+  const end = endsEarlier ? within.endKey : endKey
+  return end.length === 0 || compareBytes(start, end) < 0 ? { startKey: start, endKey: end } : undefined
+}
+
+/** The parts of the region to the left and to the right of `kept`. */
+const outside = (region: metapb.Region, kept: NonNullable<KeepAlone["within"]>): ReadonlyArray<metapb.Region> => [
+  ...(equalBytes(region.startKey, kept.startKey) ? [] : [{ ...region, endKey: kept.startKey }]),
+  ...(equalBytes(region.endKey, kept.endKey) ? [] : [{ ...region, startKey: kept.endKey }])
+]
+
+const discard = (store: StoreState, { epoch, peerId, regionId }: Discard): RecoveryAnswer => {
+  const peer = store.peers.get(regionId)
+  if (peer?.id !== peerId || !peer.isInitialized) return refused("the store does not have that replica")
+  if (!sameEpoch(epoch, epochOf(peer.region))) return refused("the region has changed")
+  if (peer.freeze !== undefined) {
+    // The target's replica on this store may still apply CommitMerge, which needs the source's data.
+    const { target } = peer.freeze
+    const isUndecided = ["open", "unknown"].includes(mergeOutcome(store, target))
+    if (isUndecided && store.peers.get(target.id)?.isHalted !== true)
+      return later(`it is merging into region ${target.id}`)
+  } else if (!peer.isHalted && peer.raft.leaderId !== 0 && isVoter(peer.meta)) return later("it still has a leader")
+  destroyLater(store, peer, "stale", { epoch })
+  return { _tag: "Recovered", region: peer.region }
+}
+
 const refusalOf = (store: StoreState, peer: Peer | undefined, request: KeepAlone): RecoveryAnswer | undefined => {
   if (peer === undefined || !peer.isInitialized) return refused("the store has no replica of it")
   if (peer.damaged !== undefined) return refused(`the replica is damaged: ${peer.damaged}`)
@@ -105,12 +169,16 @@ const refusalOf = (store: StoreState, peer: Peer | undefined, request: KeepAlone
   if (confVer !== request.epoch.confVer || version !== request.epoch.version) {
     return refused(`the region has changed: its epoch is v${version}/c${confVer}`)
   }
-  const sinceMs = store.nowMs - aliveElectionTimeouts * store.config.electionTicks * store.config.raftTickMs
+  const electionMs = store.config.electionTicks * store.config.raftTickMs
+  const sinceMs = store.nowMs - aliveElectionTimeouts * electionMs
+  const isLeaderless = store.nowMs - peer.leaderHeardMs >= leaderlessElectionTimeouts * electionMs
+  const unusable = isLeaderless ? (request.unusablePeerIds ?? []) : []
   const voters = peer.region.peers.filter(isVoter)
   const alive = voters.filter(
-    ({ id, storeId }) => id === peer.id || (store.neighbours.lastHeardMs(storeId) ?? sinceMs) > sinceMs
+    ({ id, storeId }) =>
+      id === peer.id || (!unusable.includes(id) && (store.neighbours.lastHeardMs(storeId) ?? sinceMs) > sinceMs)
   )
-  if (alive.length * 2 > voters.length) {
+  if (isQuorum(confStateOf(peer.region), (id) => alive.some((one) => one.id === id))) {
     return later(`its stores ${alive.map(({ storeId }) => storeId).join(", ")} are alive and can elect a leader`)
   }
   // A learner starts no election, so it never forgets a leader that is dead.
@@ -218,6 +286,14 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   }
   const [other] = store.regions.overlapping(region.startKey, region.endKey)
   if (other !== undefined) return refused(`the store has a replica of region ${other.id} with some of its keys`)
+  // A late request must not create the range again after its first new region has moved to other stores.
+  const newer = readAllRegionStates(store.engine.latest).find(
+    ({ region: one }) =>
+      one.peers.length > 0 &&
+      epochOf(one).version >= epochOf(region).version &&
+      rangesOverlap(one.startKey, one.endKey, region.startKey, region.endKey)
+  )
+  if (newer !== undefined) return refused(`the store has had region ${newer.region.id}, which is not older`)
   const garbage = store.garbage.refusal(region)
   if (garbage !== undefined) return later(garbage)
   const reserved = refuseOverlap(region, [], store.incoming.reservations())

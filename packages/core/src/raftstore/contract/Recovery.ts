@@ -1,8 +1,8 @@
 /**
- * The two changes that recover a region after most of its voters are permanently lost. They do not go through the log,
+ * The changes that recover a region after most of its voters are permanently lost. They do not go through the log,
  * because no entry can be committed. See command/recover.ts and docs/decisions/0021-lost-quorum.md.
  */
-import type { metapb, RegionId } from "@reefkv/wire"
+import type { metapb, PeerId, RegionId } from "@reefkv/wire"
 
 export type RecoveryRequest =
   | {
@@ -16,6 +16,17 @@ export type RecoveryRequest =
        */
       readonly next: metapb.RegionEpoch
       readonly term: number
+      /** Members that the caller has found unable to vote for this replica, although their stores run. */
+      readonly unusablePeerIds?: ReadonlyArray<PeerId>
+      /** The replica gives up its keys outside this range, because newer regions have them. */
+      readonly within?: Pick<metapb.Region, "startKey" | "endKey">
+    }
+  | {
+      /** Destroys a replica from which no region continues, if it still has this id and epoch. */
+      readonly type: "discard"
+      readonly regionId: RegionId
+      readonly peerId: PeerId
+      readonly epoch: metapb.RegionEpoch
     }
   | {
       /** A new region without data. `region` has one peer, on this store. */

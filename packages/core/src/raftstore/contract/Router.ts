@@ -181,6 +181,10 @@ export interface RegionStatus {
   readonly lastDeleteRangeIndex: number
   /** Why the peer was halted; undefined for a healthy one. */
   readonly damage: string | undefined
+  /** True if the peer is damaged, but votes because its region needs it. */
+  readonly isVoting?: boolean | undefined
+  /** Why some rows are wrong or unreadable, if the peer keeps running with them. */
+  readonly mismatch?: string | undefined
   /** The target, while the replica is the frozen source of a merge. */
   readonly mergingInto?: RegionId | undefined
   /** The last consistency check: the hash of this replica's data at a log index, the same for all healthy replicas. */

@@ -250,6 +250,8 @@ const statusOf = (store: StoreState, peer: Peer | undefined): Array<RegionStatus
       lastWriteIndex: peer.lastWriteIndex,
       lastDeleteRangeIndex: peer.lastDeleteRangeIndex,
       damage: peer.damaged,
+      isVoting: peer.voting !== undefined,
+      mismatch: (peer.mismatch?.error ?? store.servedDamage.get(peer.regionId))?.message,
       mergingInto: peer.freeze?.target.id,
       checked: store.checks.last(peer.regionId),
       approximateBytes: peer.size.bytes,

@@ -25,6 +25,9 @@ export const replicaJson = (status: RegionStatus) => ({
   last_term: status.lastTerm,
   truncated_index: status.truncatedIndex,
   damage: status.damage ?? null,
+  is_voting: status.isVoting ?? false,
+  mismatch: status.mismatch ?? null,
+  merging_into: status.mergingInto ?? null,
   checked: status.checked === undefined ? null : { index: status.checked.index, hash: hex(status.checked.hash) },
   approximate_bytes: status.approximateBytes,
   approximate_keys: status.approximateKeys

@@ -34,17 +34,24 @@ export const recoveryBindings = Effect.fnUntraced(function* (parts: {
     ({ message }) => new GrpcError({ code: GrpcCode.unavailable, message: `no id from the scheduler: ${message}` })
   )
   return [
-    binder.unary(methods.KeepReplica, ({ clusterId: named, epoch, nextEpoch, regionId, term }) =>
-      recover(
-        named,
-        Effect.succeed({
-          type: "keepAlone",
-          regionId,
-          epoch: epoch ?? metapb.RegionEpoch.create(),
-          next: nextEpoch ?? metapb.RegionEpoch.create(),
-          term
-        })
-      )
+    binder.unary(
+      methods.KeepReplica,
+      ({ clusterId: named, endKey, epoch, nextEpoch, regionId, startKey, term, unusablePeerIds }) =>
+        recover(
+          named,
+          Effect.succeed({
+            type: "keepAlone",
+            regionId,
+            epoch: epoch ?? metapb.RegionEpoch.create(),
+            next: nextEpoch ?? metapb.RegionEpoch.create(),
+            term,
+            unusablePeerIds,
+            within: { startKey: copyBytes(startKey), endKey: copyBytes(endKey) }
+          })
+        )
+    ),
+    binder.unary(methods.DiscardReplica, ({ clusterId: named, epoch, peerId, regionId }) =>
+      recover(named, Effect.succeed({ type: "discard", regionId, peerId, epoch: epoch ?? metapb.RegionEpoch.create() }))
     ),
     binder.unary(methods.CreateRegion, ({ clusterId: named, endKey, startKey, version }) =>
       recover(

@@ -4,13 +4,13 @@
  *
  * - After a success, every range answers a read at once, and every key can be written.
  * - No key ever has two leaders that serve it, and no region that served at the dry run is forced.
- * - A range is called lost only if no survivor has a replica of it.
+ * - A range is called lost only if no survivor has a replica of it, and stranded only if none has a current, intact one.
  * - The dry run has named every range that loses an acknowledged write.
  * - A write that an intact replica on a survivor had applied is kept, unless the dry run called its range stranded.
  */
-import { carryOutRecovery, dryRun, type HexRange, type Plan } from "@reefkv/ctl/internal/recovery"
+import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
 import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
-import { hex } from "@reefkv/wire"
+import { epochOf, hex, overlaps } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Workload } from "../../Workload.ts"
 import { calmOptions } from "../scenarios/calm.ts"
@@ -66,6 +66,14 @@ const checkPlan = (s: Steps, plan: Plan): void => {
   const survivors = s.cluster.runningStores
   for (const key of letters) {
     const holder = survivors.find(({ running }) => running!.router.regionByKey(bytesOf(key)) !== undefined)
+    // A range with an intact replica is stranded only if that replica has missed a split or a merge.
+    for (const store of covers(plan.stranded, key) ? survivors.filter((one) => hasIntactReplica(one, key)) : []) {
+      const { region } = store.running!.router.regionByKey(bytesOf(key))!
+      const isOutdated = s.cluster
+        .knownRegions()
+        .some((one) => overlaps(one, region) && epochOf(one).version > epochOf(region).version)
+      s.assert(isOutdated, `${key} is called stranded, but ${store.host.name} has a current replica`)
+    }
     const kind = holder !== undefined && hasIntactReplica(holder, key) ? "an intact" : "a damaged"
     s.assert(
       !covers(plan.lost, key) || holder === undefined,
@@ -90,12 +98,19 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
     run.count("forcedRegions")
     if (served.has(event.regionId)) s.world.fail(`region ${event.regionId} was forced although it served`)
   })
-  const command = (options: { readonly createsEmpty: boolean }) =>
+  const command = (options: Omit<RecoveryOptions, "ids">) =>
     Effect.andThen(dryRun(access, ids), carryOutRecovery(access, { ids, ...options }))
-  const options = { createsEmpty: plan.lost.length > 0 }
+  const options = {
+    createsEmpty: plan.lost.length + plan.stranded.length > 0,
+    discardsStranded: plan.stranded.length > 0
+  }
+  if (plan.stranded.length > 0) run.count("stranded")
   if (rng.chance(0.3)) runCommand(s, Effect.timeoutOption(command(options), rng.between(10, 700)))
   const done = runCommand(s, command(options))
-  s.assert(done.lost.length === 0, `the dry run did not name these lost ranges: ${JSON.stringify(done.lost)}`)
+  s.assert(
+    done.lost.length + done.stranded.length === 0,
+    `the dry run did not name all of these: ${JSON.stringify(done)}`
+  )
   if (done.created.length > 0) run.count("createdEmpty")
   const serving = servingNow(s)
   const silent = letters.filter((key) => !serving.has(key))
@@ -103,8 +118,11 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   for (const key of ledger.acknowledged) {
     if (s.local(s.leader(key).store, key) === key) continue
     run.count("lostWrites")
-    s.assert(covers([...plan.kept, ...plan.lost], key), `${key} is lost, and the dry run did not name it`)
-    s.assert(!held.has(key), `${key} is lost, although a survivor had it`)
+    s.assert(
+      covers([...plan.kept, ...plan.lost, ...plan.stranded], key),
+      `${key} is lost, and the dry run did not name it`
+    )
+    s.assert(!held.has(key) || covers(plan.stranded, key), `${key} is lost, although a survivor had it`)
   }
 }
 

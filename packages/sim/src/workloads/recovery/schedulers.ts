@@ -1,6 +1,6 @@
 /** The loss of most schedulers, and the guide's step for it. */
 import type { SimGroup, SimMember } from "@reefkv/sim-world/internal"
-import { isInJointState } from "@reefkv/wire"
+import { isInJointState, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import { someTime } from "../scenarios/aimed.ts"
 import type { Steps } from "../scenarios/steps.ts"
@@ -8,7 +8,7 @@ import type { Steps } from "../scenarios/steps.ts"
 const keepAloneMsMax = 20_000
 const jointStepsMax = 2_000
 
-const bury = (member: SimMember): void => {
+export const buryMember = (member: SimMember): void => {
   member.wanted = false
   member.kill(true)
 }
@@ -17,9 +17,9 @@ const bury = (member: SimMember): void => {
 export const destroySchedulers = (s: Steps, group: SimGroup): SimMember => {
   const { leader } = group
   const [first, ...rest] = s.rng.shuffle(group.members.filter((one) => one !== leader))
-  const survivor = s.rng.pick([leader, ...rest])
+  const survivor = s.rng.pick([leader, leader, ...rest])
   const { id } = first!.running!.view.self
-  bury(first!)
+  buryMember(first!)
   if (s.rng.chance(0.6)) {
     someTime(s, 1_000, 4_000)
     leader.run((member) => member.remove(id))
@@ -30,9 +30,9 @@ export const destroySchedulers = (s: Steps, group: SimGroup): SimMember => {
         .some(({ region }) => isInJointState(region))
     for (let step = 0; step < jointStepsMax && !isJoint(); step++) s.forMs(0.05)
     if (isJoint()) s.run.count("jointSchedulers")
-    if (s.rng.chance(0.3)) someTime(s, 0, 10)
+    if (s.rng.chance(0.2)) someTime(s, 0, 10)
   }
-  for (const member of group.members) if (member !== survivor) bury(member)
+  for (const member of group.members) if (member !== survivor) buryMember(member)
   return survivor
 }
 
@@ -42,6 +42,14 @@ export const keepAlone = (s: Steps, survivor: SimMember): void => {
   const members = () => survivor.running!.router()!.regions()[0]!.region.peers
   while (members().length > 1) {
     s.forMs(1_000)
+    // The removal may have left the survivor as the only voter. Its dead learners are then removed as usual.
+    const voters = members().filter(isVoter)
+    if (voters.length === 1 && voters[0]!.id === survivor.running!.view.self.id) {
+      const learner = members().find((one) => !isVoter(one))
+      if (learner !== undefined) survivor.run((member) => member.remove(learner.id))
+      s.assert(s.world.nowMs < untilMs, "the dead learners cannot be removed")
+      continue
+    }
     const refusal = s.run.wait<string | undefined>("an answer to keep-alone", (done) =>
       survivor.run((member) =>
         Effect.match(member.keepAlone, { onSuccess: () => done(undefined), onFailure: ({ message }) => done(message) })

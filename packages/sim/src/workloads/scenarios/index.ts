@@ -6,6 +6,7 @@ import type { Workload } from "../../Workload.ts"
 import { weakOptions, workloadsOf } from "./calm.ts"
 import { damage } from "./damage/detection.ts"
 import { failedReads } from "./damage/failedReads.ts"
+import { hardRecoveries } from "./damage/hardRecoveries.ts"
 import { lostQuorum } from "./damage/lostQuorum.ts"
 import { lostWrites } from "./damage/lostWrites.ts"
 import { majority } from "./damage/majority.ts"
@@ -105,6 +106,7 @@ const files = [
   replacement,
   repair,
   lostQuorum,
+  hardRecoveries,
   pendingChanges,
   serving,
   severalLeaders,

@@ -1,12 +1,14 @@
 /**
  * Scenarios in which a region has permanently lost most of its replicas and continues from a surviving replica. They
- * send the scheduler and the stores the same requests as `ctl unsafe remove-failed-stores`
- * (docs/decisions/0021-lost-quorum.md).
+ * run the code of `ctl unsafe remove-failed-stores` (docs/decisions/0021-lost-quorum.md).
  */
-import type { RecoveryAnswer, RecoveryRequest, RegionStatus } from "@reefkv/core"
+import type { RecoveryAnswer, RecoveryRequest } from "@reefkv/core"
+import { carryOutRecovery, type Recovered } from "@reefkv/ctl/internal/recovery"
 import type { SimStore } from "@reefkv/sim-world/internal"
-import { epochOf, formatRegion, isVoter, type metapb, overlaps, type StoreId } from "@reefkv/wire"
+import { epochOf, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
+import { destroy, removeLost, runCommand } from "../../recovery/runCommand.ts"
+import { simAccess } from "../../recovery/simAccess.ts"
 import type { Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
 
@@ -14,77 +16,22 @@ const recoveryMs = 20_000
 
 /** Kills the stores permanently, and force-removes them from the cluster as an administrator would. */
 export const giveUp = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
-  for (const store of stores) {
-    store.leaving = true
-    store.wanted = false
-    s.kill(store)
-  }
-  for (const { storeId } of stores) {
-    s.scheduler("a lost store is a tombstone", (service) =>
-      Effect.tap(service.removeStore(storeId, { force: true }), () =>
-        Effect.map(service.stores, (all) => {
-          for (const { store } of all) s.cluster.storeStates.onState(store.id, store.state)
-        })
-      )
-    )
-  }
+  for (const store of stores) destroy(s, store)
+  for (const store of stores) removeLost(s, store)
 }
 
-/** True if replica `a` has a later last entry than replica `b`. */
-const isAhead = (a: RegionStatus, b: RegionStatus): boolean =>
-  a.lastTerm !== b.lastTerm ? a.lastTerm > b.lastTerm : a.lastIndex > b.lastIndex
-
-/**
- * Builds the recovery request for the surviving replica. Its epoch and term are based on the highest that the scheduler
- * knows for the region and for regions that overlap it.
- */
-const requestFor = (s: Steps, region: metapb.Region): RecoveryRequest => {
-  const known = s.known()
-  const reported = known.find((one) => one.region?.id === region.id)
-  const { confVer, version } = epochOf(region)
-  const highest = Math.max(...known.map(({ region: one }) => (one && overlaps(one, region) ? epochOf(one).version : 0)))
-  const next = {
-    version: highest > version ? highest + 1 : version,
-    confVer: Math.max(confVer, reported?.region ? epochOf(reported.region).confVer : 0) + 1
+/** Runs `ctl unsafe remove-failed-stores --accept-loss` for all stores but those in `left`. */
+export const recover = (s: Steps, left: ReadonlyArray<SimStore>): Recovered => {
+  const ids = s.stores.flatMap((store) => (left.includes(store) ? [] : [store.storeId]))
+  const access = simAccess(s)
+  const call: typeof access.call = (store, method, request, timeoutMs) => {
+    // The region may now get other entries at the indexes that only the lost stores had.
+    if (method.name === "KeepReplica") for (const { id } of s.cluster.knownRegions()) s.cluster.replicas.restart(id)
+    return access.call(store, method, request, timeoutMs)
   }
-  return { type: "keepAlone", regionId: region.id, epoch: { confVer, version }, next, term: reported?.term ?? 0 }
-}
-
-/** Recovers each region that has lost its quorum from one surviving replica, as `ctl` does. */
-export const recover = (s: Steps, left: ReadonlyArray<SimStore>): void => {
-  const ids = new Set<StoreId>(left.map(({ storeId }) => storeId))
-  const isServed = ({ peers }: metapb.Region): boolean =>
-    peers.filter(({ storeId }) => ids.has(storeId)).length * 2 > peers.length
-  const recovered = new Set<number>()
-  const unserved = (): ReadonlyArray<readonly [SimStore, RegionStatus]> => {
-    const best = new Map<number, readonly [SimStore, RegionStatus]>()
-    for (const store of left) {
-      for (const status of store.running?.router.regions() ?? []) {
-        const { id } = status.region
-        const known = best.get(id)
-        if (recovered.has(id) || isServed(status.region)) continue
-        if (known === undefined || isAhead(status, known[1])) best.set(id, [store, status])
-      }
-    }
-    return [...best.values()]
-  }
-  const untilMs = s.world.nowMs + recoveryMs
-  // Repeat until all regions are recovered. A store may not be ready yet, and applying a split from a log adds another
-  // region.
-  for (let open = unserved(); open.length > 0; open = unserved()) {
-    s.assert(s.world.nowMs < untilMs, `not recovered: ${open.map(([, { region }]) => formatRegion(region)).join(", ")}`)
-    for (const [store, { region }] of open) {
-      const request = requestFor(s, region)
-      s.cluster.replicas.restart(region.id)
-      const answer = s.run.wait<RecoveryAnswer>(`region ${region.id} is recovered`, (done) =>
-        s.world.after(0, store.host, () =>
-          store.host.fork(Effect.map(store.running!.router.recover(request), (result) => done(result)))
-        )
-      )
-      if (answer._tag === "Recovered") recovered.add(region.id)
-    }
-    s.forMs(20)
-  }
+  const done = runCommand(s, carryOutRecovery({ ...access, call }, { ids, createsEmpty: false }))
+  s.assert(done.lost.length + done.stranded.length === 0, `keys have no region: ${JSON.stringify(done)}`)
+  return done
 }
 
 /** The lost machines start again after all. The scheduler must reject them. */
@@ -101,7 +48,7 @@ const comeBack = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
 /**
  * Makes an acknowledged write without recording it in the history, because the stores that have the write will be lost.
  */
-const writeUnrecorded = (s: Steps, key: string, value: string): void => {
+export const writeUnrecorded = (s: Steps, key: string, value: string): void => {
   const { store, region } = s.leader(key)
   const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
   const commands = [{ type: "put", cf: "default", key: bytesOf(key), value: bytesOf(value) } as const]

@@ -1,0 +1,2 @@
+export { isQuorum } from "../raft/index.ts"
+export { confStateOf } from "../raftstore/codec/confState.ts"

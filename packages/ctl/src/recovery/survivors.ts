@@ -1,0 +1,60 @@
+/** Judges the surviving replicas of one region: whether they can elect a leader, and which of them is best. */
+import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import { metapb } from "@reefkv/wire"
+import type { Replica } from "../raft/Replica.ts"
+
+export interface OnStore {
+  readonly storeId: number
+  readonly replica: Replica
+}
+
+type Member = Replica["peers"][number]
+
+/** True for a member whose store has not failed, but whose replica could not be looked at. */
+export type IsUnseen = (member: Member) => boolean
+
+export const isIntact = ({ replica }: OnStore): boolean => replica.damage === null
+export const isHalted = (one: OnStore): boolean => !isIntact(one) && one.replica.is_voting !== true
+/** Stores of 0.12 can neither cut nor discard a replica. They do not send `is_voting` either. */
+export const canCut = ({ replica }: OnStore): boolean => replica.is_voting !== undefined
+
+/** Positive if the log of `a` is more up to date than the log of `b`. */
+const compareLogs = ({ replica: a }: OnStore, { replica: b }: OnStore): number =>
+  a.last_term - b.last_term || a.last_index - b.last_index
+
+/** The members that would not vote for `candidate`: their replica is missing or halted, or its log is further ahead. */
+export const unusableFor = (
+  candidate: OnStore,
+  survivors: ReadonlyArray<OnStore>,
+  isUnseen: IsUnseen
+): ReadonlyArray<Member> =>
+  candidate.replica.peers.filter((member) => {
+    const voter = survivors.find(({ replica }) => replica.peer_id === member.id)
+    return voter === undefined ? !isUnseen(member) : isHalted(voter) || compareLogs(voter, candidate) > 0
+  })
+
+/**
+ * True if a survivor leads, or can win an election. A replica campaigns with the members that it has applied, so a
+ * newer list that a dead leader has reported to the scheduler does not count.
+ */
+export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen): boolean =>
+  survivors.some((candidate) => {
+    const { peer_id, peers, role } = candidate.replica
+    if (role === "leader") return true
+    if (!peers.some(({ id, role }) => id === peer_id && role !== metapb.PeerRole.Learner)) return false
+    const unusable = unusableFor(candidate, survivors, isUnseen)
+    return !isHalted(candidate) && isQuorum(confStateOf({ peers }), (id) => !unusable.some((one) => one.id === id))
+  })
+
+/**
+ * The replicas from which the region may continue, best first. The most up-to-date log has every committed entry that
+ * any of the others has. A replica that runs with wrong rows is a last resort: as the only voter it would serve those
+ * rows, and would send no snapshot to new replicas.
+ */
+export const bestFirst = (survivors: ReadonlyArray<OnStore>): ReadonlyArray<OnStore> => {
+  const intact = survivors.filter(isIntact)
+  const sound = intact.filter(({ replica }) => (replica.mismatch ?? null) === null)
+  return (sound.length > 0 ? sound : intact).sort(
+    (a, b) => compareLogs(b, a) || b.replica.applied_index - a.replica.applied_index
+  )
+}

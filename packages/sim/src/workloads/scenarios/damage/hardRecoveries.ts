@@ -1,0 +1,265 @@
+/** Recoveries without a quorum in which counting the dead stores gives the wrong answer. */
+import type { RecoveryAnswer, RecoveryRequest } from "@reefkv/core"
+import { carryOutRecovery, dryRun } from "@reefkv/ctl/internal/recovery"
+import { EngineError } from "@reefkv/engine"
+import type { SimStore } from "@reefkv/sim-world/internal"
+import { epochOf, isInJointState, metapb } from "@reefkv/wire"
+import { Effect } from "effect"
+import { destroy, runCommand } from "../../recovery/runCommand.ts"
+import { buryMember, keepAlone } from "../../recovery/schedulers.ts"
+import { simAccess } from "../../recovery/simAccess.ts"
+import { electionMs, type Scenarios } from "../calm.ts"
+import { Merging } from "../merge/merging.ts"
+import { addVoter, bytesOf, change, peerOn, remove, type Steps } from "../steps.ts"
+import { giveUp, recover, writeUnrecorded } from "./lostQuorum.ts"
+import { loseRow, withDigests } from "./lostWrites.ts"
+import { isDamaged, victim } from "./replacement.ts"
+
+const recoverWithout = (s: Steps, lost: ReadonlyArray<SimStore>) => {
+  giveUp(s, lost)
+  return recover(
+    s,
+    s.stores.filter((store) => !lost.includes(store))
+  )
+}
+
+const askStore = (s: Steps, { host, running }: SimStore, request: RecoveryRequest): RecoveryAnswer =>
+  s.run.wait<RecoveryAnswer>("an answer", (done) =>
+    s.world.after(0, host, () => host.fork(Effect.map(running!.router.recover(request), done)))
+  )
+
+/** Halts the store's replica for good, as a corrupt log does. */
+const halt = (s: Steps, store: SimStore, regionId: number): void => {
+  victim(s, store)
+  const error = new EngineError({ reason: "corrupt", message: "a corrupt entry", groupId: regionId })
+  s.world.after(0, store.host, () => store.running!.router.onDamage(error, regionId))
+  s.until("the replica halts", () => isDamaged(s, store, regionId))
+}
+
+/** Leaves the region with one voter, and promotes two learners in a joint state that all three have applied. */
+const growUntilJoint = (s: Steps, others: ReadonlyArray<SimStore>): number => {
+  s.put("k", "v")
+  for (const store of others) s.removePeer("k", store)
+  const learners = others.map((store) => s.addPeer("k", store, metapb.PeerRole.Learner))
+  const { id } = s.region("k")
+  s.untilReplicated(id)
+  const promotion = change(...learners.map((peer) => addVoter({ ...peer, role: metapb.PeerRole.Voter })))
+  s.mustAdmin("the joint state", "k", () => promotion, isInJointState)
+  s.untilReplicated(id)
+  return id
+}
+
+const move = (s: Steps, key: string, from: SimStore, to: SimStore): void => {
+  s.addCaughtUp(key, to)
+  s.removePeer(key, from)
+}
+
+export const hardRecoveries: Scenarios = {
+  "lost-quorum/removed-store": {
+    what: "a store that was removed earlier, and that the command does not name, is no vote",
+    options: { stores: 5 },
+    plot: (s, { store, followers: [removed] }) => {
+      s.put("k", "v")
+      s.untilReplicated(s.region("k").id)
+      giveUp(s, [removed])
+      recoverWithout(s, [store])
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/halted-replica": {
+    what: "a halted replica on a running store is no vote",
+    options: { stores: 4 },
+    plot: (s, { region, store, followers: [halted] }) => {
+      s.put("k", "v")
+      s.untilReplicated(region.id)
+      halt(s, halted, region.id)
+      recoverWithout(s, [store])
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/halted-voter-is-not-healthy": {
+    what: "a leader does not remove a healthy voter if the only other voter is halted",
+    plot: (s, { region, store, followers: [halted, healthy] }) => {
+      halt(s, halted, region.id)
+      s.forMs(3 * electionMs)
+      const { _tag } = s.admin(store, region, change(remove(peerOn(region, healthy)!)))
+      s.assert(_tag === "Refused", `the removal ended as ${_tag}`)
+    }
+  },
+  "lost-quorum/joint-state": {
+    what: "a region is recovered whose only old voter has died in a joint state",
+    options: { stores: 4 },
+    plot: (s, { store, followers }) => {
+      growUntilJoint(s, followers)
+      recoverWithout(s, [store])
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/scheduler-is-ahead": {
+    what: "a region is recovered whose survivors have not learned the end of a joint state that the scheduler knows",
+    options: { stores: 4 },
+    plot: (s, { store, followers }) => {
+      const id = growUntilJoint(s, followers)
+      const { lastIndex } = s.status(store, id)!
+      s.wires.lose(({ message }, from) => from === store && (message?.commit ?? 0) > lastIndex)
+      s.ask(store, s.region("k"), { type: "leaveJoint" })
+      s.untilReported(
+        id,
+        ({ region }) => epochOf(region!).confVer > epochOf(s.status(followers[0], id)!.region).confVer
+      )
+      recoverWithout(s, [store])
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/joint-schedulers": {
+    what: "the last scheduler goes on alone if the second one dies during the removal of the first",
+    options: { members: 3 },
+    plot: (s) => {
+      const { leader, members } = s.cluster.group!
+      const [first, second] = members.filter((one) => one !== leader)
+      const { id } = first!.running!.view.self
+      const isJoint = () => isInJointState(leader.running!.router()!.regions()[0]!.region)
+      buryMember(first!)
+      s.forMs(4_000)
+      leader.run((member) => member.remove(id))
+      s.run.until("the joint state", () => (isJoint() ? undefined : "not yet"), 1_000, 0.05)
+      buryMember(second!)
+      s.forMs(1_000)
+      s.assert(isJoint(), "the group has left the joint state")
+      keepAlone(s, leader)
+    }
+  },
+  "lost-quorum/missed-split": {
+    what: "a replica that has missed a split keeps the half of which no other replica is left",
+    options: { stores: 6 },
+    plot: (s, { region, store, followers: [second, away], spares: [added] }) => {
+      for (const key of ["a", "z"]) s.put(key, "1")
+      s.untilReplicated(region.id)
+      s.kill(away, false)
+      s.splitInto("m")
+      move(s, "a", away, added)
+      s.put("a", "2")
+      s.holds(added, "a", "2")
+      giveUp(s, [store, second])
+      s.start(away)
+      const { kept } = recoverWithout(s, [store, second])
+      s.assert(kept.length === 2 && s.local(away, "a") === undefined, "the old replica has kept the other half")
+      s.mustGet("a", "2")
+      s.mustGet("z", "1")
+    }
+  },
+  "lost-quorum/merged-leftover": {
+    what: "the leftover of a merged region takes no keys from its successor, and is discarded",
+    options: { stores: 6 },
+    plot: (s, { store, followers: [second, away], spares: [survivor, added] }) => {
+      const [left] = s.splitInto("m")
+      s.put("a", "1")
+      s.untilReplicated(left!.region.id)
+      s.kill(away, false)
+      for (const key of ["a", "z"]) move(s, key, away, added)
+      const merging = new Merging(s, "a", "z")
+      merging.complete()
+      move(s, "a", second, survivor)
+      s.put("a", "2")
+      s.holds(survivor, "a", "2")
+      const lost = [store, second, added]
+      giveUp(s, lost)
+      s.start(away)
+      recoverWithout(s, lost)
+      s.mustGet("a", "2")
+      s.until("the leftover is gone", () => s.status(away, merging.sourceId) === undefined)
+    }
+  },
+  "lost-quorum/lost-write": {
+    what: "an intact replica is kept, and not one with a longer log that runs with a lost write",
+    options: withDigests({ scrubIntervalMs: 50 }, 5),
+    plot: (s, { region, store, followers: [wrong, third], spares: [intact] }) => {
+      s.put("k", "v")
+      s.removePeer("k", third)
+      s.addPeer("k", intact, metapb.PeerRole.Learner)
+      s.untilReplicated(region.id)
+      loseRow(s, victim(s, wrong), "k")
+      s.until("the lost write is found", () => s.status(wrong, region.id)?.mismatch !== undefined)
+      s.isolate(intact)
+      writeUnrecorded(s, "later", "only the voters have it")
+      destroy(s, store)
+      s.heal()
+      const { kept } = recoverWithout(s, [store])
+      s.assert(kept[0]?.storeId === intact.storeId, "the replica with the lost write was kept")
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/only-a-halted-replica": {
+    what: "keys with a halted replica are not lost, and only --discard-stranded replaces them",
+    options: { stores: 5 },
+    plot: (s, { region, store, followers: [halted, third] }) => {
+      halt(s, halted, region.id)
+      giveUp(s, [store, third])
+      const [access, ids] = [simAccess(s), [store.storeId, third.storeId]]
+      const { lost, stranded } = runCommand(s, dryRun(access, ids))
+      s.assert(lost.length === 0 && stranded[0]?.storeIds[0] === halted.storeId, "the keys are not called stranded")
+      const first = runCommand(s, carryOutRecovery(access, { ids, createsEmpty: true }))
+      s.assert(first.created.length === 0 && first.stranded.length === 1, "--create-empty has covered the keys")
+      const second = runCommand(s, carryOutRecovery(access, { ids, createsEmpty: true, discardsStranded: true }))
+      s.assert(second.created.length === 1 && s.status(halted, region.id) === undefined, "the replica is still there")
+    }
+  },
+  "lost-quorum/no-false-success": {
+    what: "the command fails, and names the region, if running stores cannot reach each other",
+    options: { stores: 4, store: { raftTickMs: 100, leaseMs: 800 } },
+    plot: (s, { region, store, followers: [cut] }) => {
+      giveUp(s, [store])
+      s.isolate(cut)
+      const command = carryOutRecovery(simAccess(s), { ids: [store.storeId], createsEmpty: true })
+      const said = runCommand(
+        s,
+        Effect.match(command, { onSuccess: () => "success", onFailure: ({ message }) => message })
+      )
+      s.assert(said.includes(`region ${region.id} has no leader`), `the command ended with: ${said}`)
+      s.assert(s.status(cut, region.id)?.region.peers.length === 3, "a region with a quorum of stores was forced")
+    }
+  },
+  "lost-quorum/late-request": {
+    what: "a request that calls a voter unusable does not force a region that is just electing a leader",
+    plot: (s, { region, store, followers: [asked, other] }) => {
+      s.untilReplicated(region.id)
+      const epoch = epochOf(region)
+      const unusablePeerIds = [peerOn(region, other)!.id]
+      // Keep the election open for a moment, while the stores still hear from each other.
+      s.wires.lose(({ regionId }) => regionId === region.id)
+      s.kill(store)
+      s.forMs(2.3 * electionMs)
+      const next = { ...epoch, confVer: epoch.confVer + 1 }
+      const answer = askStore(s, asked, {
+        type: "keepAlone",
+        regionId: region.id,
+        epoch,
+        next,
+        term: 0,
+        unusablePeerIds
+      })
+      s.assert(answer._tag === "RecoveryRefused", "a region was forced that can elect a leader")
+    }
+  },
+  "lost-quorum/late-creation": {
+    what: "a late request creates no second region for keys whose new region has moved on",
+    options: { stores: 7 },
+    plot: (s, { region }) => {
+      const lost = s.membersOf(region)
+      giveUp(s, lost)
+      const ids = lost.map(({ storeId }) => storeId)
+      const [created] = runCommand(s, carryOutRecovery(simAccess(s), { ids, createsEmpty: true })).created
+      const { store } = s.leader("k")
+      const [to] = s.spares("k").filter(({ wanted }) => wanted)
+      move(s, "k", store, to!)
+      s.until("the store has no replica", () => store.running!.router.regionByKey(bytesOf("k")) === undefined)
+      const again = metapb.Region.create({
+        id: s.newId(),
+        regionEpoch: { confVer: 1, version: created!.version },
+        peers: [metapb.Peer.create({ id: s.newId(), storeId: store.storeId })]
+      })
+      const answer = askStore(s, store, { type: "createEmpty", region: again })
+      s.assert(answer._tag === "RecoveryRefused", "two regions have the same keys")
+    }
+  }
+}
