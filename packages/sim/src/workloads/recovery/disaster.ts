@@ -95,7 +95,7 @@ const prepareChange = (s: Steps, key: string, away: SimStore | undefined): (() =
 
 /** Damages a row of the store's replica. The scrub finds it, and the replica halts unless its region needs it. */
 const damage = (s: Steps, store: SimStore, key: string): void => {
-  if (s.local(store, damageKey(key)) === undefined) return
+  if (store.disk.hasRotted || s.local(store, damageKey(key)) === undefined) return
   s.run.count("damagedReplicas")
   const row = bytesOf(damageKey(key))
   if (s.rng.chance(0.5)) store.disk.rotValue("default", row)
