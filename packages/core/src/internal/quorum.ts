@@ -1,2 +1,2 @@
-export { isQuorum } from "../raft/index.ts"
+export { isQuorum } from "../raft/isQuorum.ts"
 export { confStateOf } from "../raftstore/codec/confState.ts"

@@ -1,6 +1,5 @@
 /** One Raft group as a pure state machine; see README.md for how to drive it. */
 
-export { isQuorum } from "./isQuorum.ts"
 export * from "./message.ts"
 export { jointVote } from "./quorum.ts"
 export { RawNode } from "./rawNode.ts"

@@ -8,6 +8,7 @@ import { CtlError } from "../CtlError.ts"
 import { switchFlag } from "../flags.ts"
 import { Progress } from "../Progress.ts"
 import type { PdStore } from "../pdFormats.ts"
+import { accessOverNetwork } from "../recovery/overNetwork.ts"
 import { checkFailed } from "../recovery/situation.ts"
 import { clusterHealth, pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
@@ -186,7 +187,7 @@ export const removeStore = Command.make(
     // Skip steps that are already done, so that an interrupted command can be repeated, even after the removal has
     // finished.
     if (lost && store.state_name !== "Tombstone") {
-      yield* checkFailed([id])
+      yield* Effect.scoped(Effect.flatMap(accessOverNetwork, (access) => checkFailed(access, [id])))
       yield* removeLost(id)
     }
     const isRemoved = lost || store.state_name === "Tombstone"

@@ -12,7 +12,7 @@ import { Progress } from "../Progress.ts"
 import { describePlan, lostText, strandedText } from "../recovery/describePlan.ts"
 import { accessOverNetwork } from "../recovery/overNetwork.ts"
 import { carryOutRecovery, dryRun as planOf } from "../recovery/removeFailedStores.ts"
-import { needsReefKv, print } from "../root.ts"
+import { print } from "../root.ts"
 import { resumeReplicas } from "./resumeReplicas.ts"
 
 const removeFailedStores = Command.make(
@@ -31,7 +31,6 @@ const removeFailedStores = Command.make(
     if (discardStranded && !createEmpty) {
       return yield* new CtlError({ message: "--discard-stranded needs --create-empty", exitCode: 2 })
     }
-    yield* needsReefKv
     const access = yield* accessOverNetwork
     const plan = yield* planOf(access, ids)
     if (dryRun || !acceptLoss) {

@@ -1,9 +1,9 @@
-/** Reaches a real cluster: the scheduler's HTTP API, and the status ports and gRPC ports of the stores. */
+/** Reaches a real cluster of ReefKV: the scheduler's HTTP API, and the status ports and gRPC ports of the stores. */
 import { makeGrpcChannel } from "@reefkv/grpc"
 import { Effect, Option, Schema, Scope, Semaphore } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { Replica } from "../raft/Replica.ts"
-import { clusterHealth, pdApi } from "../root.ts"
+import { clusterHealth, needsReefKv, pdApi } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import type { ClusterAccess } from "./ClusterAccess.ts"
 
@@ -11,6 +11,7 @@ const Regions = Schema.Struct({ regions: Schema.Array(Replica) })
 const Status = Schema.Struct({ store_id: Schema.Number })
 
 export const accessOverNetwork = Effect.gen(function* () {
+  yield* needsReefKv
   const api = yield* pdApi
   const context = yield* Effect.context<Effect.Services<typeof clusterHealth>>()
   const scope = yield* Scope.Scope

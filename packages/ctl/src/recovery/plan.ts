@@ -203,13 +203,13 @@ export const planRecovery = (
   })
 
   const taken = claims.flatMap(({ granted }) => granted ?? [])
+  const knownById = new Map(known.map((region) => [region.id, region]))
+  const isRemoved = ({ confVer, regionId, replica }: Held): boolean => {
+    const region = knownById.get(regionId)
+    return (region?.epoch.conf_ver ?? 0) > confVer && region?.peers.some(({ id }) => id === replica.peer_id) === false
+  }
   // A store of 0.12 cannot cut a replica that its region has removed, so that outdated copy holds up no recovery.
-  const holders = held.filter(
-    (one) =>
-      canCut(one) ||
-      listed.has(one.replica.peer_id) ||
-      highest(viewsOf.get(one.regionId) ?? [], "confVer") === one.confVer
-  )
+  const holders = held.filter((one) => canCut(one) || !isRemoved(one))
   return {
     kept: kept.sort(byStart),
     ...describeHoles(without(allKeys, taken), known, holders, viewsOver, highest(views, "version")),

@@ -160,7 +160,8 @@ export const inMerges: MutantsByName = {
     workload: "scenario/merge/lost-quorum",
     in: "keepAlone",
     from: 'outcome === "open" || outcome === "unknown"',
-    to: "false"
+    to: "false",
+    also: [{ in: "planRecovery", from: "keptIds.has(target)", to: "false" }]
   },
   "merge-watch-keeps-its-spans": {
     what: "a watch keeps a registration for each region that it has ever had",

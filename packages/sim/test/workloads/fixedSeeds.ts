@@ -13,7 +13,7 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   swaps: [1],
   "narrow-links": [1],
   group: [1],
-  recovery: [1, 7, 8, 16, 20, 66, 85],
+  recovery: [1, 7, 17, 66, 85, 185],
   snapshots: [1797504794001],
   reads: [1],
   elections: [1],

@@ -4,7 +4,7 @@
  */
 import { type ClusterAccess, CtlError } from "@reefkv/ctl/internal/recovery"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
-import { recoveryBindings, regionJson, replicaJson, storeJson } from "@reefkv/server/parts"
+import { recoveryBindings, regionJson, replicaJson, storeJson } from "@reefkv/server/internal/recovery"
 import { memberChannel, memberHandlers, type SimStore } from "@reefkv/sim-world/internal"
 import { decode, encode, services } from "@reefkv/wire"
 import { Effect } from "effect"
