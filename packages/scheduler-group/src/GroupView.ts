@@ -1,5 +1,6 @@
 /** What one member knows of the group: its members, their addresses, which of them answer, and which leads. */
 import type { RouterService } from "@reefkv/core"
+import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
 import type { Problem } from "@reefkv/scheduler"
 import { type grouppb, metapb } from "@reefkv/wire"
 import { helloIntervalMs, helloTimeoutMs, isNewer, type Member, plainMember } from "./GroupLinks.ts"
@@ -209,8 +210,9 @@ export class GroupView {
    * node, or a separate scheduler process.
    */
   problems(isNode: (address: string) => boolean): ReadonlyArray<Problem> {
-    const voters = this.voters()
-    const isAtRisk = (voters.filter((member) => this.answers(member)).length - 1) * 2 <= voters.length
+    const configuration = confStateOf({ peers: this.router?.region(regionId)?.region.peers ?? [] })
+    const answering = this.members().flatMap((member) => (this.answers(member) ? [member.id] : []))
+    const isAtRisk = answering.some((next) => !isQuorum(configuration, (id) => id !== next && answering.includes(id)))
     return this.members()
       .filter((member) => !this.answers(member))
       .map(({ address, name }) => {

@@ -21,6 +21,11 @@ const lookMs = 300
 /** The command fails after this time without progress. It can then be repeated. */
 const stillMs = 60_000
 const reasonsShownMax = 20
+/**
+ * A store takes a request for a late one if it has had a region of these keys whose version is as high. The scheduler
+ * may never have learned that version, so the next request is higher by this much.
+ */
+const versionStep = 1_000
 
 export interface RecoveryOptions {
   readonly ids: ReadonlyArray<number>
@@ -81,8 +86,8 @@ const makeRounds = (access: ClusterAccess, clusterId: bigint, options: RecoveryO
   const serving = new Serving(access)
   const kept = new Map<number, Kept>()
   const created: Array<Lost> = []
-  /** Pairs of a store and the start of a range that the store has refused to create. */
-  const refusals = new Set<string>()
+  /** How often a store has refused to create the range that starts at a key. */
+  const refusals = new Map<string, number>()
   let holesBefore = ""
 
   const storeOf = ({ left }: Situation, id: number) => left.find(({ store }) => store.id === id)!
@@ -108,8 +113,8 @@ const makeRounds = (access: ClusterAccess, clusterId: bigint, options: RecoveryO
     Effect.forEach([...replicas].filter(canCut), (one) => requests.discard(storeOf(situation, one.storeId), one))
 
   /**
-   * Asks only one store for a range in a round, and every run of the command asks the stores in the same order. If a
-   * late request has created the region meanwhile, that store refuses, and the next round finds the region.
+   * Every round and every run of the command asks the same store for a range, so that a late request cannot create it a
+   * second time elsewhere.
    */
   const createAll = Effect.fnUntraced(function* (situation: Situation, holes: ReadonlyArray<Lost>) {
     const heldOver = overlapSearch(situation.replicas.map(heldOf))
@@ -117,16 +122,18 @@ const makeRounds = (access: ClusterAccess, clusterId: bigint, options: RecoveryO
     for (const hole of holes) {
       const name = `the empty region in place of region ${hole.regionId}`
       const holders = heldOver(hole)
-      const store = situation.left.find(
-        ({ store: { id } }) => !refusals.has(`${id} ${hole.start}`) && !holders.some(({ storeId }) => storeId === id)
-      )
+      const store = situation.left.find(({ store: { id } }) => !holders.some(({ storeId }) => storeId === id))
       if (store === undefined || holders.some(canCut)) {
-        reasons.push(`${name}: stores have old replicas of these keys, or have refused. Add a store if this lasts`)
+        reasons.push(
+          `${name}: old replicas of these keys are still on stores ${holders.map((one) => one.storeId).join(", ")}`
+        )
         continue
       }
-      const outcome = yield* requests.create(store, hole)
-      if (outcome === undefined) created.push(hole)
-      else if (!outcome.isTemporary) refusals.add(`${store.store.id} ${hole.start}`)
+      const refused = refusals.get(hole.start) ?? 0
+      const raised = { ...hole, version: hole.version + refused * versionStep }
+      const outcome = yield* requests.create(store, raised)
+      if (outcome === undefined) created.push(raised)
+      else if (!outcome.isTemporary) refusals.set(hole.start, refused + 1)
       reasons.push(`${name}: ${outcome?.reason ?? "it starts"}`)
     }
     return reasons

@@ -54,7 +54,6 @@ export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen):
 export const bestFirst = (survivors: ReadonlyArray<OnStore>): ReadonlyArray<OnStore> => {
   const intact = survivors.filter(isIntact)
   const sound = intact.filter(({ replica }) => (replica.mismatch ?? null) === null)
-  return (sound.length > 0 ? sound : intact).sort(
-    (a, b) => compareLogs(b, a) || b.replica.applied_index - a.replica.applied_index
-  )
+  // Break ties by something that cannot change. A late request for one replica must not meet a new plan for another.
+  return (sound.length > 0 ? sound : intact).sort((a, b) => compareLogs(b, a) || a.storeId - b.storeId)
 }

@@ -46,7 +46,7 @@ import {
 } from "../disk/records.ts"
 import { failedChecksMax } from "../disk/unreadable.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
-import { destroyLater, refuseAll } from "../peer/destroy.ts"
+import { destroyLater, refuseAll, startClearing } from "../peer/destroy.ts"
 import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
@@ -118,14 +118,15 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   if (mustReadAgain(store, peer)) return later("a read of its log has failed")
   yield* saveHardState(store, peer, hardState, cut)
   const batch = new WriteBatch()
-  for (const part of cutOff) {
-    store.outgoing.onClearing(part)
-    deleteOwnedData(store.engine, batch, ownedRange(part)!)
-  }
   putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
   putLineage(batch, next.id, afterRecovery(readLineage(store.engine.latest, region, peer), next, peer))
   yield* store.engine.write(batch, { sync: true })
   const alone = restartPeer(store, peer, next)
+  // Delete the keys that were given up only now, because the old peer could still answer stale reads of them.
+  for (const part of cutOff) {
+    store.outgoing.onClearing(part)
+    startClearing(store, { start: part.startKey, end: part.endKey })
+  }
   alone.raft.campaign()
   const summary = `the members on stores ${region.peers.flatMap(({ id, storeId }) => (id === peer.id ? [] : [storeId])).join(", ")} are given up`
   store.emit({ type: "ConfChangeApplied", storeId: store.storeId, regionId: next.id, region: next, summary })

@@ -249,7 +249,10 @@ export const hardRecoveries: Scenarios = {
       giveUp(s, lost)
       const ids = lost.map(({ storeId }) => storeId)
       const [created] = runCommand(s, carryOutRecovery(simAccess(s), { ids, createsEmpty: true })).created
-      const { store } = s.leader("k")
+      const {
+        store,
+        region: { id }
+      } = s.leader("k")
       const [to] = s.spares("k").filter(({ wanted }) => wanted)
       move(s, "k", store, to!)
       s.until("the store has no replica", () => store.running!.router.regionByKey(bytesOf("k")) === undefined)
@@ -260,6 +263,14 @@ export const hardRecoveries: Scenarios = {
       })
       const answer = askStore(s, store, { type: "createEmpty", region: again })
       s.assert(answer._tag === "RecoveryRefused", "two regions have the same keys")
+      // A new recovery of these keys must still get past that refusal, even if the scheduler knows only a lower version.
+      const access = simAccess(s)
+      const regions = Effect.map(access.regions, (all) =>
+        all.map((one) => (one.id === id ? { ...one, epoch: { ...one.epoch, version: 0 } } : one))
+      )
+      giveUp(s, [to!])
+      const second = runCommand(s, carryOutRecovery({ ...access, regions }, { ids: [to!.storeId], createsEmpty: true }))
+      s.assert(second.created[0]!.version > created!.version, "the new region has no higher version")
     }
   }
 }
