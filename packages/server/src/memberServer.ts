@@ -129,11 +129,12 @@ const makeMemberServer = Effect.fnUntraced(function* (
 
   const peers = yield* makePeers
   const transport = GrpcTransport.make()
-  const replica = options.leaderLease === false ? { leaseMs: 0 } : {}
+  const isLeaseOff = options.leaderLease === false
+  const replica = isLeaseOff ? { leaseMs: 0 } : {}
   const member = yield* makeGroupMember({ seat, initialMembers, node, config, replica, links: peers, transport, serve })
   const access = yield* PortAccess
   access.clients?.time.use(member.groupTimeMs)
-  const port: MemberPort = { member, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
+  const port: MemberPort = { member, isLeaseOff, run: yield* FiberSet.makeRuntime<never, unknown, unknown>() }
   const refusalOfPage = (request: HttpRequest) => {
     if (!isDashboardPath(request.path)) return foreignPageRefusal(request)
     const error = foreignRequest(request, hostNamesOf(pdOptions))

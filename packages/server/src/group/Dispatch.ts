@@ -22,6 +22,8 @@ export interface Served {
 }
 
 export interface MemberPort {
+  /** True if the leader asks a quorum before each answer. */
+  readonly isLeaseOff?: boolean
   readonly member: GroupMember<Served>
   /** Runs an effect in the scope of the port. */
   readonly run: <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E>

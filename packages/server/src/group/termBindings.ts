@@ -19,6 +19,15 @@ import type { Peers } from "./Peers.ts"
 type AnyMethod = Method<unknown, unknown>
 type CanFail = Pick<Sink<Uint8Array>, "fail">
 
+/**
+ * With leases off, every request waits for a quorum. A stream then reads this far ahead, so that its requests share a
+ * round trip. Otherwise a store could send only one region heartbeat per round trip.
+ */
+const READ_AHEAD_BYTES_MAX = 256 * 1024
+/** Counted for each waiting request besides its bytes, so that empty requests are bounded too. */
+const REQUEST_OVERHEAD_BYTES = 64
+const bytesOf = (request: Uint8Array | undefined): number => REQUEST_OVERHEAD_BYTES + (request?.length ?? 0)
+
 const methodsOf = (all: ReadonlyArray<{ readonly methods: object }>): ReadonlyArray<AnyMethod> =>
   all.flatMap(({ methods }): Array<AnyMethod> => Object.values(methods))
 
@@ -97,9 +106,10 @@ class TermStream implements Inbound<Uint8Array> {
   private term: Term<Served> | undefined
   /**
    * Requests that wait for the leadership check; undefined stands for the half-close. The stream is paused meanwhile,
-   * which bounds this queue.
+   * or with leases off above `READ_AHEAD_BYTES_MAX`, which bounds this queue.
    */
   private waiting: Array<Uint8Array | undefined> = []
+  private waitingBytes = 0
   private isChecking = true
   private isPausedByHandler = false
   private isPaused = false
@@ -128,7 +138,7 @@ class TermStream implements Inbound<Uint8Array> {
   }
   private setFlow(isPausedByHandler: boolean): void {
     this.isPausedByHandler = isPausedByHandler
-    const mustPause = isPausedByHandler || this.waiting.length > 0
+    const mustPause = isPausedByHandler || this.waitingBytes > (this.port.isLeaseOff ? READ_AHEAD_BYTES_MAX : 0)
     if (mustPause === this.isPaused) return
     this.isPaused = mustPause
     if (mustPause) this.flow?.pause()
@@ -153,6 +163,7 @@ class TermStream implements Inbound<Uint8Array> {
   private close(): void {
     this.isOver = true
     this.waiting = []
+    this.waitingBytes = 0
     this.stopListening?.()
   }
   private mayServe(): boolean {
@@ -164,7 +175,9 @@ class TermStream implements Inbound<Uint8Array> {
     else this.handler?.message?.(request)
   }
   private release(count: number): void {
-    for (const request of this.waiting.splice(0, count)) this.deliver(request)
+    const released = this.waiting.splice(0, count)
+    for (const request of released) this.waitingBytes -= bytesOf(request)
+    for (const request of released) this.deliver(request)
     this.check()
   }
   private check(): void {
@@ -182,6 +195,7 @@ class TermStream implements Inbound<Uint8Array> {
     if (this.isOver) return
     if (!this.isChecking && this.mayServe()) return void this.deliver(request)
     this.waiting.push(request && new Uint8Array(request))
+    this.waitingBytes += bytesOf(request)
     this.setFlow(this.isPausedByHandler)
     if (!this.isChecking) this.check()
   }

@@ -10,7 +10,7 @@ import { termBindings } from "../../src/group/termBindings.ts"
 
 const { AllocID, Tso } = services.PD.methods
 
-const setUp = () => {
+const setUp = (port = {}) => {
   const seen: Array<string> = []
   const checks: Array<(isLeader: boolean) => void> = []
   const listeners = new Set<() => void>()
@@ -44,7 +44,7 @@ const setUp = () => {
       checks.push((isLeader) => resume(Effect.succeed(isLeader ? term : undefined)))
     })
   }
-  const bindings = termBindings({ member, run: Effect.runFork } as unknown as MemberPort, {} as Peers)
+  const bindings = termBindings({ member, run: Effect.runFork, ...port } as unknown as MemberPort, {} as Peers)
   const fail = (code: number, message: string) => void seen.push(`${code} ${message}`)
   const call = { metadata: () => undefined } as unknown as Call
   const flow = { pause: () => seen.push("pause"), resume: () => seen.push("resume") }
@@ -72,6 +72,22 @@ test("without the lease, each request of an open stream waits for a read index t
   expect(seen.splice(0)).toEqual(["request 2"])
   answerCheck(true)
   expect(seen).toEqual(["request 3", "end", "resume"])
+})
+
+test("with leases off, the requests of a stream share a read index, and only a long queue pauses the stream", () => {
+  const { answerCheck, lease, seen, stream } = setUp({ isLeaseOff: true })
+  const inbound = stream()
+  lease.isValid = false
+  for (const n of [1, 2, 3]) inbound.message(Uint8Array.of(n))
+  expect(seen).toEqual([])
+  answerCheck(true)
+  expect(seen.splice(0)).toEqual(["request 1"])
+  inbound.message(new Uint8Array(256 * 1024).fill(4))
+  expect(seen.splice(0)).toEqual(["pause"])
+  answerCheck(true)
+  expect(seen.splice(0)).toEqual(["request 2", "request 3"])
+  answerCheck(true)
+  expect(seen).toEqual(["request 4", "resume"])
 })
 
 test("a deposed leader serves no request of an open stream, and no new call", () => {
