@@ -30,7 +30,7 @@ test.concurrent.each([true, false])(
         const request = pdpb.AllocIDRequest.create({ header: pdpb.RequestHeader.create({ clusterId }) })
         const { id } = yield* channel.unary(services.PD.methods.AllocID, request)
         const metrics = yield* Effect.promise(async () => (await fetch(`${url}/metrics`, { proxy: false })).text())
-        if (!metrics.includes("etcd_server_is_leader 1")) return yield* Effect.fail("it does not report that it leads")
+        if (!/^etcd_server_is_leader 1$/m.test(metrics)) return yield* Effect.fail("it does not report that it leads")
         if (leaderLease && localTso() === undefined) return yield* Effect.fail("it has no lease")
         return { hasId: id > 0, hasLease: localTso() !== undefined }
       })

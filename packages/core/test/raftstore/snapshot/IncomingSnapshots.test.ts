@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { Clock, Effect } from "effect"
 import { defaultStoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
 import { type IncomingProgress, IncomingSnapshots } from "../../../src/raftstore/state/IncomingSnapshots.ts"
+import { Lifecycle } from "../../../src/raftstore/state/Lifecycle.ts"
 import { OutgoingSnapshots } from "../../../src/raftstore/state/OutgoingSnapshots.ts"
 import { StoreState } from "../../../src/raftstore/state/StoreState.ts"
 import { refuseOverlap } from "../../../src/raftstore/workers/snapshot/overlap.ts"
@@ -81,6 +82,22 @@ describe("incoming snapshots", () => {
     incoming.close(1)
     expect(incoming.stateOf(1)).toBeUndefined()
     expect(incoming.reservations()).toEqual([])
+  })
+
+  test("the peer's state is replacing before a worker changes its rows, and until the record is closed", () => {
+    const life = new Lifecycle(true)
+    const incoming = new IncomingSnapshots(
+      { snapshotReceivesMax: 2 },
+      () => {},
+      () => life
+    )
+    incoming.open(headOf(first))
+    incoming.move(1, staged())
+    expect(life.state).toBe("running")
+    incoming.move(1, { state: "applying" })
+    expect(life.state).toBe("replacing")
+    incoming.close(1)
+    expect(life.state).toBe("running")
   })
 
   test("the peer is destroyed: the record stays while the stream writes, and a second stream is rejected", () => {

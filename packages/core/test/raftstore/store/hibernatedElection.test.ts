@@ -1,6 +1,7 @@
 /** The vote promise of a hibernating follower: it ends if the leader's store is silent, and otherwise holds. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
+import { ticksPerRound } from "../../../src/raftstore/health/Health.ts"
 import { wake } from "../../../src/raftstore/peer/hibernate.ts"
 import type { OneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
@@ -44,6 +45,24 @@ test("a follower's vote promise does not end by a silence that is longer than it
       let withholds = false
       yield* inLoop(b, () => {
         b.state.nowMs += 10_000
+        wake(b.state, peerOn(b))
+        withholds = withholdsVote(b)
+      })
+      expect(withholds).toBe(true)
+    })
+  ))
+
+test("after a long hibernation, a silence that is shorter than the vote promise does not end it", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, b } = yield* startHibernating
+      yield* b.forMs(500)
+      const { config, neighbours } = b.state
+      let withholds = false
+      yield* inLoop(b, () => {
+        // The shortest silence that is counted.
+        const silentTicks = 2 * ticksPerRound(config) + 1
+        b.state.nowMs = neighbours.lastHeardMs(a.storeId)! + silentTicks * config.raftTickMs
         wake(b.state, peerOn(b))
         withholds = withholdsVote(b)
       })
