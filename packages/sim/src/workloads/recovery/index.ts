@@ -10,7 +10,7 @@
  */
 import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
 import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
-import { epochOf, hex, overlaps } from "@reefkv/wire"
+import { epochOf, hex, isVoter, overlaps } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Workload } from "../../Workload.ts"
 import { calmOptions } from "../scenarios/calm.ts"
@@ -126,6 +126,23 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   }
 }
 
+/**
+ * An only voter with a lost write sends no snapshot, so its region gets no new replicas. The guide then asks for a
+ * restore or a salvage. Deleting the region's keys stands for that here.
+ */
+const clearWrongRows = (s: Steps): void => {
+  for (const key of letters) {
+    const { region, status, store } = s.leader(key)
+    if (status.mismatch === undefined || region.peers.filter(isVoter).length > 1) continue
+    s.run.count("onlyVotersWithWrongRows")
+    const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
+    const commands = [{ type: "deleteRange", cf: "default", start: region.startKey, end: region.endKey } as const]
+    s.run.wait(`the keys of region ${region.id} are deleted`, (done) =>
+      s.world.after(0, store.host, () => store.running!.router.write({ header, commands }, done))
+    )
+  }
+}
+
 export const recovery: Workload = {
   name: "recovery",
   what: "most stores of a region or most schedulers die during a change, and the commands of the guide recover them",
@@ -158,6 +175,7 @@ export const recovery: Workload = {
     if (s.rng.chance(0.7)) s.haltScheduling(false)
     recoverStores(s, ledger, dead)
     forgetThePast(s)
+    clearWrongRows(s)
     for (const key of letters) s.put(`${key}/after`, "1")
     const missing = Math.max(0, cluster.options.scheduler.maxReplicas! - cluster.runningStores.length)
     for (const store of spares.slice(0, missing)) store.wanted = true
