@@ -67,6 +67,12 @@ export const inRecovery: MutantsByName = {
     in: "makeRounds",
     from: "if (reasons.length === 0) yield* discardAll(situation, leftovers(situation, held, holes))"
   },
+  "recovery-waits-for-a-healthy-target": {
+    what: "a frozen source without a quorum waits for ever for a target that is never asked to decide",
+    workload: "scenario/lost-quorum/frozen-source",
+    in: "keepAlone",
+    from: "askForAbort(store, peer)"
+  },
   "recovery-prefers-wrong-rows": {
     what: "the plan keeps a replica that runs with a lost write, although an intact one survives",
     workload: "scenario/lost-quorum/lost-write",

@@ -52,6 +52,7 @@ import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
 import type { StoreState } from "../state/StoreState.ts"
 import { refuseOverlap } from "../workers/snapshot/overlap.ts"
+import { askForAbort } from "./merge/rounds.ts"
 
 type KeepAlone = Extract<RecoveryRequest, { readonly type: "keepAlone" }>
 type Discard = Extract<RecoveryRequest, { readonly type: "discard" }>
@@ -97,6 +98,8 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   const { freeze } = peer
   const outcome = freeze && mergeOutcome(store, freeze.target)
   if (outcome === "open" || outcome === "unknown") {
+    // A target that has a quorum needs no recovery, and decides only if it is asked.
+    askForAbort(store, peer)
     return later(`it is merging into region ${freeze?.target.id}, which must be recovered first`)
   }
   const { confVer, version } = epochOf(region)

@@ -92,6 +92,9 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   const plan = runCommand(s, dryRun(access, ids))
   s.world.log(`dry run: ${JSON.stringify(plan)}`)
   checkPlan(s, plan)
+  const damaged = plan.kept.filter(({ mismatch }) => mismatch !== undefined)
+  // Such a region cannot be repaired before `clearWrongRows`, and the scheduler would plan to move its only voter.
+  if (damaged.length > 0) s.haltScheduling(true)
   const held = new Set(ledger.heldBy(cluster.runningStores))
   s.onEvent((event) => {
     if (event.type !== "ConfChangeApplied" || !event.summary.endsWith("are given up")) return
@@ -106,7 +109,14 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   }
   if (plan.stranded.length > 0) run.count("stranded")
   if (rng.chance(0.3)) runCommand(s, Effect.timeoutOption(command(options), rng.between(10, 700)))
-  const done = runCommand(s, command(options))
+  let done = runCommand(s, command(options))
+  // A replica with wrong rows halts if its log makes it a spare voter. The command then says that its keys are stranded.
+  if (
+    done.stranded.length > 0 &&
+    done.stranded.every((range) => damaged.some(({ regionId }) => regionId === range.regionId))
+  ) {
+    done = runCommand(s, command({ createsEmpty: true, discardsStranded: true }))
+  }
   s.assert(
     done.lost.length + done.stranded.length === 0,
     `the dry run did not name all of these: ${JSON.stringify(done)}`
@@ -140,6 +150,8 @@ const clearWrongRows = (s: Steps): void => {
     s.run.wait(`the keys of region ${region.id} are deleted`, (done) =>
       s.world.after(0, store.host, () => store.running!.router.write({ header, commands }, done))
     )
+    s.until("the damage is gone", () => s.status(store, region.id)?.mismatch === undefined)
+    s.forMs(2 * s.cluster.options.store.storeHeartbeatIntervalMs)
   }
 }
 

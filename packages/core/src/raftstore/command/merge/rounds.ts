@@ -146,7 +146,17 @@ const proposePrepare = (store: StoreState, peer: Peer, { source, target }: Merge
 
 // ---- sending
 
-const askAll = (store: StoreState, peer: Peer, round: MergeRound, type: raft_serverpb.ExtraMessageType): void => {
+/** Asks the target's leader to abort the merge of a frozen peer. For a source that has no leader to do so. */
+export const askForAbort = (store: StoreState, peer: Peer): void => {
+  if (peer.freeze !== undefined) askAll(store, peer, peer.freeze, Type.MsgAbortMerge)
+}
+
+const askAll = (
+  store: StoreState,
+  peer: Peer,
+  round: Pick<MergeRound, "target" | "index">,
+  type: raft_serverpb.ExtraMessageType
+): void => {
   for (const to of peer.region.peers) send(store, peer, to, round, type)
 }
 

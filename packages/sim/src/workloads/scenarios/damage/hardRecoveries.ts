@@ -170,6 +170,21 @@ export const hardRecoveries: Scenarios = {
       s.until("the leftover is gone", () => s.status(away, merging.sourceId) === undefined)
     }
   },
+  "lost-quorum/frozen-source": {
+    what: "the frozen source of a merge is recovered although its target has a quorum, and waits for a decision",
+    options: { stores: 4 },
+    plot: (s) => {
+      const merging = Merging.ofTwo(s)
+      const [lost, halted] = [s.leader(merging.sourceId).store, merging.bystander]
+      const decisions = merging.freeze()
+      halt(s, halted, merging.sourceId)
+      destroy(s, lost)
+      s.forMs(electionMs)
+      decisions.drop()
+      recoverWithout(s, [lost])
+      merging.mustHaveValues()
+    }
+  },
   "lost-quorum/lost-write": {
     what: "an intact replica is kept, and not one with a longer log that runs with a lost write",
     options: withDigests({ scrubIntervalMs: 50 }, 5),
