@@ -18,6 +18,9 @@ export const isHalted = (one: OnStore): boolean => !isIntact(one) && one.replica
 /** Stores of 0.12 can neither cut nor discard a replica. They do not send `is_voting` either. */
 export const canCut = ({ replica }: OnStore): boolean => replica.is_voting !== undefined
 
+const isVoter = ({ replica: { peer_id, peers } }: OnStore): boolean =>
+  peers.some(({ id, role }) => id === peer_id && role !== metapb.PeerRole.Learner)
+
 /** Positive if the log of `a` is more up to date than the log of `b`. */
 const compareLogs = ({ replica: a }: OnStore, { replica: b }: OnStore): number =>
   a.last_term - b.last_term || a.last_index - b.last_index
@@ -29,6 +32,8 @@ export const unusableFor = (
   isUnseen: IsUnseen
 ): ReadonlyArray<Member> =>
   candidate.replica.peers.filter((member) => {
+    // A learner never campaigns, so the voters that it lists may be stuck with an older configuration.
+    if (!isVoter(candidate)) return member.id !== candidate.replica.peer_id
     const voter = survivors.find(({ replica }) => replica.peer_id === member.id)
     return voter === undefined ? !isUnseen(member) : isHalted(voter) || compareLogs(voter, candidate) > 0
   })
@@ -39,9 +44,9 @@ export const unusableFor = (
  */
 export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen): boolean =>
   survivors.some((candidate) => {
-    const { peer_id, peers, role } = candidate.replica
+    const { peers, role } = candidate.replica
     if (role === "leader") return true
-    if (!peers.some(({ id, role }) => id === peer_id && role !== metapb.PeerRole.Learner)) return false
+    if (!isVoter(candidate)) return false
     const unusable = unusableFor(candidate, survivors, isUnseen)
     return !isHalted(candidate) && isQuorum(confStateOf({ peers }), (id) => !unusable.some((one) => one.id === id))
   })

@@ -75,3 +75,23 @@ test("every key is kept, stranded or lost exactly once, and lost only if no surv
     })
   )
 })
+
+test("a learner that is ahead of voters which cannot elect is kept, and calls them unusable", () => {
+  const { replica } = replicaOf({
+    id: 1,
+    storeId: 1,
+    start: "",
+    end: "",
+    version: 1,
+    isHalted: false,
+    isOfOldStore: false
+  })
+  const member = (store_id: number, role: number) => ({ id: 10 + store_id, store_id, role })
+  const [voter, learner, incoming, demoting] = [0, 1, 2, 3]
+  const joint = [member(1, demoting), member(2, incoming), member(4, demoting)]
+  const replicas = [
+    { storeId: 1, replica: { ...replica, peers: [member(1, learner), member(2, voter), member(4, learner)] } },
+    { storeId: 2, replica: { ...replica, peer_id: 12, peers: joint } }
+  ]
+  expect(planRecovery(new Set([4]), [], replicas).kept).toMatchObject([{ storeId: 1, unusablePeerIds: [12] }])
+})

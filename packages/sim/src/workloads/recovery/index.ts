@@ -8,6 +8,7 @@
  * - The dry run has named every range that loses an acknowledged write.
  * - A write that an intact replica on a survivor had applied is kept, unless the dry run called its range stranded.
  */
+import type { RegionStatus } from "@reefkv/core"
 import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
 import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
 import { epochOf, hex, isVoter, overlaps } from "@reefkv/wire"
@@ -46,7 +47,15 @@ const forgetThePast = (s: Steps): void => {
   const { cluster, world } = s
   const regions = new Regions(world)
   regions.mayBeDamaged = () => true
-  cluster.checkers.push(new Elections(world), regions, new Replicas(world))
+  const replicas = new Replicas(world)
+  // A replica that the recovery has given up keeps the old entries until its store destroys it.
+  const isMember = ({ peerId, region }: RegionStatus) =>
+    s.leads(region.id)?.region.peers.some(({ id }) => id === peerId)
+  cluster.checkers.push(new Elections(world), regions, {
+    probe: (store, { router }) => {
+      if (router.regions().every(isMember)) replicas.probe(store)
+    }
+  })
 }
 
 const watchLeases = (s: Steps): void => {
