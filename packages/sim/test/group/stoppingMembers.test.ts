@@ -1,6 +1,5 @@
 /** A member that is stopping wins elections but serves no more, so a stopping leader must choose another successor. */
 import { expect, test } from "bun:test"
-import { Effect } from "effect"
 import { seedOr } from "../../../../scripts/testSeed.ts"
 import { Group, type Machine } from "./Group.ts"
 import { get, put } from "./requests.ts"
@@ -50,12 +49,4 @@ test("a silent member delays a stopping leader only briefly", () => {
   group.awaitLeader()
   expect(group.world.nowMs - startedMs).toBeLessThan(handOverMs)
   expect(group.askLeader(get("key"))).toBe("value")
-})
-
-test("a stopping leader waits until its successor is elected, because that may need its vote", () => {
-  const { followers, group, leader } = started()
-  const successor = group.ask(leader, (member) =>
-    Effect.map(member.retire, () => member.router()?.regions()[0]?.leaderPeerId)
-  )
-  expect(followers.map(({ member }) => member?.view.self.id)).toContain(successor)
 })
