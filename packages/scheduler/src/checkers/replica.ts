@@ -116,7 +116,12 @@ const decide = (view: ClusterView, region: RegionInfo): Decision => {
     // A damaged replica that follows the leader may be needed for the quorum, so it is replaced last.
     const peer = (trouble === "damaged" ? affected.find((one) => !isFollowing(region, one)) : undefined) ?? affected[0]
     if (peer === undefined) continue
-    return wanting({ change: changeOf[trouble], storeId: peer.storeId }, replace(view, region, peer, trouble))
+    const decision = wanting({ change: changeOf[trouble], storeId: peer.storeId }, replace(view, region, peer, trouble))
+    if (decision._tag === "Plan") return decision
+    // A damaged learner may occupy the only store that could take the replacement. Removing it costs no vote.
+    const blocking = peers.find((one) => isLearner(one) && replicaTrouble(view, region, one) === "damaged")
+    if (blocking === undefined) return decision
+    return wanting({ change: "repair", storeId: blocking.storeId }, replace(view, region, blocking, "damaged"))
   }
   if (peers.length < maxReplicas) {
     const target = replicaTargets(view, region, presentRoles(region), "learner", "need")[0]

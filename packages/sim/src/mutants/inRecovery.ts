@@ -101,6 +101,13 @@ export const inRecovery: MutantsByName = {
     from: "newer !== undefined",
     to: "false"
   },
+  "damaged-learner-blocks-a-replacement": {
+    what: "a lost voter is never replaced, because a damaged learner stays on the only free store",
+    workload: "scenario/lost-quorum/damaged-learner-in-the-way",
+    in: "decide",
+    from: "blocking === undefined",
+    to: "true"
+  },
   "halted-voter-counts-as-healthy": {
     what: "a leader removes a healthy voter although the remaining one is halted, and the region loses its quorum",
     workload: "scenario/lost-quorum/halted-voter-is-not-healthy",

@@ -86,6 +86,20 @@ export const hardRecoveries: Scenarios = {
       s.assert(_tag === "Refused", `the removal ended as ${_tag}`)
     }
   },
+  "lost-quorum/damaged-learner-in-the-way": {
+    what: "a damaged learner is removed if its store is the only one that can replace a lost voter",
+    options: { stores: 4 },
+    plot: (s, { region, followers: [lost], spares: [spare] }) => {
+      s.addPeer("k", spare, metapb.PeerRole.Learner)
+      s.untilReplicated(region.id)
+      halt(s, spare, region.id)
+      // The scheduler believes the damage after two store heartbeats.
+      s.forMs(600)
+      giveUp(s, [lost])
+      s.haltScheduling(false)
+      s.until("the lost voter is replaced", () => peerOn(s.region("k"), lost) === undefined)
+    }
+  },
   "lost-quorum/joint-state": {
     what: "a region is recovered whose only old voter has died in a joint state",
     options: { stores: 4 },
