@@ -1,11 +1,13 @@
 /** The vote promise of a hibernating follower: it ends if the leader's store is silent, and otherwise holds. */
 import { expect, test } from "bun:test"
+import { epochOf, raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { ticksPerRound } from "../../../src/raftstore/health/Health.ts"
 import { wake } from "../../../src/raftstore/peer/hibernate.ts"
 import type { OneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
+import { bytes } from "../support/values.ts"
 
 const startHibernating = Effect.gen(function* () {
   const stores = yield* startThreeStores({ config: { hibernateAfterTicks: 20 } })
@@ -67,5 +69,22 @@ test("after a long hibernation, a silence that is shorter than the vote promise 
         withholds = withholdsVote(b)
       })
       expect(withholds).toBe(true)
+    })
+  ))
+
+test("a leader that has proposed an admin command since its request does not hibernate", () =>
+  runTest(
+    Effect.gen(function* () {
+      const { a, held, hold } = yield* startThreeStores({ config: { hibernateAfterTicks: 20 } })
+      hold(({ extraMsg }) => extraMsg?.type === raft_serverpb.ExtraMessageType.MsgHibernateResponse)
+      yield* a.until("both followers have agreed", () => held.length === 2)
+      hold(({ toPeer }) => toPeer?.storeId === a.storeId)
+      const region = a.region("k")
+      const header = { regionId: region.id, epoch: epochOf(region), term: 0, deadlineMs: 0 }
+      a.router.admin({ header, command: { type: "split", splitKeys: [bytes("m")] } }, () => {})
+      while (peerOn(a).proposals.isEmpty) yield* Effect.yieldNow
+      a.router.onRaftMessages(held.slice(0, 2))
+      while (!a.state.mailbox.isEmpty) yield* Effect.yieldNow
+      expect(peerOn(a).hibernating).toBe(false)
     })
   ))
