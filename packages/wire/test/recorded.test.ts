@@ -43,7 +43,8 @@ test("the recorded bytes contain most messages", () => {
     .split("\n")
   const seen = new Set(lines.map((line) => (JSON.parse(line) as Recording).message))
   // kvproto has no messages of Deno KV, which packages/reefkv tests with Deno's clients, nor of our group of schedulers,
-  // nor of our stores' reports for garbage collection and on health, nor of our continuous backup, reads and checks.
+  // nor of our stores' reports for garbage collection and on health, nor of our continuous backup, reads, checks
+  // and discarded replicas.
   const ofKvproto = codecs.filter(
     ({ name }) =>
       !/^(denokv|grouppb)\.|^pdpb\.(CleanupReport|GcReport|ResolvedRange|TimestampUse|GcOrders|KeyspaceSafePoint)$/.test(
@@ -52,6 +53,7 @@ test("the recorded bytes contain most messages", () => {
       !/^pdpb\.(Backup(Record|Hold)|(UpdateBackupState|RaiseTimestamps)Re\w+|CatchUp)$|^cdcpb\.RangeDeleted$/.test(
         name
       ) &&
+      name !== "recoverypb.DiscardReplicaRequest" &&
       !/^kvrpcpb\.(CheckedReads|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
       !/^metapb\.(CpuReport|HealthReport|LinkReport|LogPosition|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport|Lineage)$/.test(
         name

@@ -169,10 +169,10 @@ export const onExtraMessage = (
     case ExtraMessageType.MsgHibernateResponse: {
       const ask = peer.hibernation.ask
       if (ask === undefined || ask.atTick !== extra.index || !peer.isLeader) return
-      // An admin command that was proposed since the request has not cancelled it.
-      if (!isSettled(peer)) return wake(store, peer)
       ask.agreed.add(from.id)
-      if (peer.region.peers.every(({ id }) => id === peer.id || ask.agreed.has(id))) fallAsleep(store, peer)
+      // An admin command that was proposed since the request has not cancelled it.
+      if (!isSettled(peer)) wake(store, peer)
+      else if (peer.region.peers.every(({ id }) => id === peer.id || ask.agreed.has(id))) fallAsleep(store, peer)
       return
     }
     case ExtraMessageType.MsgRegionWakeUp:
