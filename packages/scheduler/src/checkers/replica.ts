@@ -211,6 +211,11 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   // be stopped next.
   const target: StoreId | undefined =
     learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin(widest)
+  // A damaged only voter sends no snapshot, so an empty replica cannot replace it.
+  const isStuck = trouble === "damaged" && learner === undefined && isVoter(peer) && peers.filter(isVoter).length === 1
+  if (target !== undefined && isStuck && votersAmong(view.config.maxReplicas) > 1) {
+    return nothing(`the only voter, on store ${peer.storeId}, is damaged and cannot be copied`)
+  }
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))
   // No other store can receive a replica: remove the damaged one first, so that its store can receive a new one.

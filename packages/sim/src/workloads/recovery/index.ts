@@ -102,8 +102,6 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   s.world.log(`dry run: ${JSON.stringify(plan)}`)
   checkPlan(s, plan)
   const damaged = plan.kept.filter(({ mismatch }) => mismatch !== undefined)
-  // Such a region cannot be repaired before `clearWrongRows`, and the scheduler would plan to move its only voter.
-  if (damaged.length > 0) s.haltScheduling(true)
   const held = new Set(ledger.heldBy(cluster.runningStores))
   s.onEvent((event) => {
     if (event.type !== "ConfChangeApplied" || !event.summary.endsWith("are given up")) return
