@@ -13,9 +13,10 @@
 
 import { epochOf, eraftpb, findPeerById, formatPeer, isVoter, metapb, type raft_cmdpb } from "@reefkv/wire"
 import { type Entry, leaveJoint } from "../../raft/index.ts"
+import { isQuorum } from "../../raft/isQuorum.ts"
 import { CommandError, decodeCommand } from "../codec/commandCodec.ts"
 import { confChangeOf, decodeConfChange } from "../codec/confChangeCodec.ts"
-import { isJoint } from "../codec/confState.ts"
+import { confStateOf, isJoint } from "../codec/confState.ts"
 import { describeChanges } from "../codec/describeEntry.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone, Answer } from "../contract/Router.ts"
@@ -97,21 +98,12 @@ const checkHealthyQuorum = (store: StoreState, peer: Peer, next: metapb.Region):
     voter.id === peer.id ||
     ((progress.get(voter.id)?.match ?? 0) >= peer.storage.applyState.truncatedIndex &&
       lastHeardMs(store, peer, voter) > silentSinceMs)
-  const joint = isJoint(next)
-  const incoming = next.peers.filter(staysVoter)
-  const outgoing = joint
-    ? next.peers.filter((one) => one.role === PeerRole.Voter || one.role === PeerRole.DemotingVoter)
-    : []
-  for (const voters of [incoming, outgoing]) {
-    const healthyCount = voters.filter(isHealthy).length
-    const quorum = Math.floor(voters.length / 2) + 1
-    if (voters.length > 0 && healthyCount < quorum) {
-      return refused(
-        `region ${peer.regionId}: ${healthyCount} of ${voters.length} voters (${voters.map(formatPeer).join(", ")}) would be healthy, a quorum is ${quorum}`
-      )
-    }
-  }
-  return undefined
+  const nextVoters = next.peers.filter(isVoter)
+  const healthy = nextVoters.filter(isHealthy)
+  if (isQuorum(confStateOf(next), (id) => healthy.some((one) => one.id === id))) return undefined
+  return refused(
+    `region ${peer.regionId}: ${healthy.length} of ${nextVoters.length} voters (${nextVoters.map(formatPeer).join(", ")}) would be healthy, which is no quorum${isJoint(next) ? " of both the old and the new voters" : ""}`
+  )
 }
 
 /**
