@@ -11,11 +11,20 @@ import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 import type { ClusterAccess } from "./ClusterAccess.ts"
 import { type Outcome, storeRequests } from "./carryOut.ts"
-import { type Held, heldOf, type Kept, type Lost, type Plan, planRecovery, type Stranded } from "./plan.ts"
+import {
+  type Held,
+  heldOf,
+  type Kept,
+  type Lost,
+  type OnStore,
+  type Plan,
+  planRecovery,
+  type Stranded
+} from "./plan.ts"
 import { overlapSearch, without } from "./ranges.ts"
 import { Serving } from "./Serving.ts"
 import { checkFailed, readSituation, type Situation } from "./situation.ts"
-import { canCut, isIntact } from "./survivors.ts"
+import { canCut, isIntact, passedOver } from "./survivors.ts"
 
 const lookMs = 300
 /** The command fails after this time without progress. It can then be repeated. */
@@ -92,13 +101,27 @@ const makeRounds = (access: ClusterAccess, clusterId: bigint, options: RecoveryO
 
   const storeOf = ({ left }: Situation, id: number) => left.find(({ store }) => store.id === id)!
 
+  /**
+   * Keeps the replica, but only in a round in which no replica is left that a late request could force as well. A frozen
+   * one is not waited for: it can be discarded only after its merge is decided, and the keep request asks for that.
+   */
+  const keep = Effect.fnUntraced(function* (situation: Situation, one: Kept, survivors: ReadonlyArray<OnStore>) {
+    const choice = survivors.find(({ storeId }) => storeId === one.storeId)!
+    const rivals = passedOver(choice, survivors).map(heldOf)
+    yield* discardAll(situation, rivals)
+    const rival = rivals.find(({ replica }) => (replica.merging_into ?? null) === null)
+    if (rival === undefined) return yield* requests.keep(storeOf(situation, one.storeId), one)
+    return { reason: `the damaged replica on store ${rival.storeId} is discarded first`, isTemporary: true }
+  })
+
   const keepAll = Effect.fnUntraced(function* (situation: Situation, plan: Plan) {
     const total = new Set([...kept.keys(), ...plan.kept.map(({ regionId }) => regionId)]).size
     const reasons: Array<string> = []
+    const survivors = Map.groupBy(situation.replicas, ({ replica }) => replica.id)
     for (const one of plan.kept) {
       const outcome: Outcome =
         one.waitsFor === undefined
-          ? yield* requests.keep(storeOf(situation, one.storeId), one)
+          ? yield* keep(situation, one, survivors.get(one.regionId) ?? [])
           : { reason: `it waits for region ${one.waitsFor}`, isTemporary: true }
       reasons.push(`region ${one.regionId} on store ${one.storeId}: ${outcome?.reason ?? "it starts"}`)
       if (outcome !== undefined) continue

@@ -51,6 +51,10 @@ export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen):
     return !isHalted(candidate) && isQuorum(confStateOf({ peers }), (id) => !unusable.some((one) => one.id === id))
   })
 
+/** Breaks ties by something that cannot change. A late request for one replica must not meet a new plan for another. */
+const byLog = (a: OnStore, b: OnStore): number => compareLogs(b, a) || a.storeId - b.storeId
+const hasWrongRows = ({ replica }: OnStore): boolean => (replica.mismatch ?? null) !== null
+
 /**
  * The replicas from which the region may continue, best first. The most up-to-date log has every committed entry that
  * any of the others has. A replica that runs with wrong rows is a last resort: as the only voter it would serve those
@@ -58,7 +62,13 @@ export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen):
  */
 export const bestFirst = (survivors: ReadonlyArray<OnStore>): ReadonlyArray<OnStore> => {
   const intact = survivors.filter(isIntact)
-  const sound = intact.filter(({ replica }) => (replica.mismatch ?? null) === null)
-  // Break ties by something that cannot change. A late request for one replica must not meet a new plan for another.
-  return (sound.length > 0 ? sound : intact).sort((a, b) => compareLogs(b, a) || a.storeId - b.storeId)
+  const sound = intact.filter((one) => !hasWrongRows(one))
+  return (sound.length > 0 ? sound : intact).sort(byLog)
 }
+
+/**
+ * The replicas that would be kept instead of `choice` if they had no wrong rows. An earlier plan may have chosen one of
+ * them before its damage was found, and that request may still arrive.
+ */
+export const passedOver = (choice: OnStore, survivors: ReadonlyArray<OnStore>): ReadonlyArray<OnStore> =>
+  hasWrongRows(choice) ? [] : survivors.filter((one) => isIntact(one) && hasWrongRows(one) && byLog(one, choice) < 0)

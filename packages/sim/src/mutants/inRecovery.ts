@@ -34,6 +34,20 @@ export const inRecovery: MutantsByName = {
     from: "jointVote(voters, votersOutgoing,",
     to: "jointVote(voters, [],"
   },
+  "recovery-skips-a-region-that-cannot-elect": {
+    what: "the plan counts votes among the members that a dead leader has reported, which no survivor has applied",
+    workload: "scenario/lost-quorum/scheduler-is-ahead",
+    in: "planRecovery",
+    from: "replicas.map(heldOf)",
+    to: "replicas.map((one) => heldOf({ ...one, replica: { ...one.replica, peers: known.find(({ id }) => id === one.replica.id).peers } }))"
+  },
+  "recovery-refused-for-a-learner": {
+    what: "a learner is refused for ever, because the voters that it lists run, although they cannot elect",
+    workload: "scenario/lost-quorum/learner-is-ahead",
+    in: "unusableFor",
+    from: "!isVoter(candidate)",
+    to: "false"
+  },
   "keep-alone-counts-only-full-voters": {
     what: "the last scheduler of a joint state is refused for ever",
     workload: "scenario/lost-quorum/joint-schedulers",
@@ -79,6 +93,13 @@ export const inRecovery: MutantsByName = {
     in: "bestFirst",
     from: "sound.length > 0 ? sound : intact",
     to: "intact"
+  },
+  "recovery-forces-two-replicas": {
+    what: "a replica with a lost write is left to a late request of an earlier run, which forces it too",
+    workload: "scenario/lost-quorum/late-keep",
+    in: "makeRounds",
+    from: "passedOver(choice, survivors)",
+    to: "[]"
   },
   "recovery-calls-damaged-data-lost": {
     what: "--create-empty covers keys of which a survivor has a damaged replica",

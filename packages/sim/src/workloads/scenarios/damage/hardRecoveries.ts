@@ -10,9 +10,9 @@ import { buryMember, keepAlone } from "../../recovery/schedulers.ts"
 import { simAccess } from "../../recovery/simAccess.ts"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { Merging } from "../merge/merging.ts"
-import { addVoter, bytesOf, change, peerOn, remove, type Steps } from "../steps.ts"
+import { addLearner, addVoter, bytesOf, change, peerOn, remove, type Steps } from "../steps.ts"
 import { giveUp, recover, writeUnrecorded } from "./lostQuorum.ts"
-import { loseRow, withDigests } from "./lostWrites.ts"
+import { loseRow, perform, withDigests } from "./lostWrites.ts"
 import { isDamaged, victim } from "./replacement.ts"
 
 const recoverWithout = (s: Steps, lost: ReadonlyArray<SimStore>) => {
@@ -125,6 +125,32 @@ export const hardRecoveries: Scenarios = {
       s.mustGet("k", "v")
     }
   },
+  "lost-quorum/learner-is-ahead": {
+    what: "a region continues from a demoted voter, if the new voters have not learned the end of the joint state",
+    options: { stores: 5 },
+    plot: (s, { region: { id }, store, followers: [demoted, third], spares }) => {
+      const { Learner, Voter } = metapb.PeerRole
+      s.put("k", "v")
+      s.removePeer("k", third)
+      const added = spares.map((one) => s.addPeer("k", one, Learner))
+      s.untilReplicated(id)
+      const swap = change(
+        ...added.map((peer) => addVoter({ ...peer, role: Voter })),
+        addLearner({ ...peerOn(s.region("k"), demoted)!, role: Learner })
+      )
+      s.mustAdmin("the joint state", "k", () => swap, isInJointState)
+      s.untilReplicated(id)
+      const { lastIndex } = s.status(store, id)!
+      s.wires.lose(({ message }, _, to) => spares.includes(to) && (message?.commit ?? 0) > lastIndex)
+      s.ask(store, s.region("k"), { type: "leaveJoint" })
+      s.until("the demoted voter is a learner", () => !isInJointState(s.status(demoted, id)!.region))
+      s.ask(store, s.region("k"), { type: "consistencyCheck" })
+      s.until("the learner has the longest log", () => s.status(demoted, id)!.lastIndex > lastIndex + 1)
+      const { kept } = recoverWithout(s, [store])
+      s.assert(kept[0]?.storeId === demoted.storeId, "the learner was not kept")
+      s.mustGet("k", "v")
+    }
+  },
   "lost-quorum/joint-schedulers": {
     what: "the last scheduler goes on alone if the second one dies during the removal of the first",
     options: { members: 3 },
@@ -215,6 +241,37 @@ export const hardRecoveries: Scenarios = {
       s.heal()
       const { kept } = recoverWithout(s, [store])
       s.assert(kept[0]?.storeId === intact.storeId, "the replica with the lost write was kept")
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/late-keep": {
+    what: "a late request does not force a replica that a second run has passed over for its lost write",
+    options: withDigests({ scrubIntervalMs: 50 }, 5),
+    plot: (s, { region: { id }, store, followers: [wrong, third], spares: [intact] }) => {
+      s.put("k", "v")
+      s.removePeer("k", third)
+      s.addPeer("k", intact, metapb.PeerRole.Learner)
+      s.untilReplicated(id)
+      s.isolate(intact)
+      writeUnrecorded(s, "later", "only the voters have it")
+      giveUp(s, [store])
+      s.heal()
+      s.forMs(4 * electionMs)
+      const [first] = runCommand(s, dryRun(simAccess(s), [store.storeId])).kept
+      s.assert(first?.storeId === wrong.storeId, "the first run does not choose the longer log")
+      const { epoch, nextEpoch: next, term } = first!
+      s.until("the check after the start has ended", () => wrong.running!.handle.isVerified)
+      perform(s, victim(s, wrong), wrong.disk.loseWrite("default", bytesOf("k"), bytesOf("older")))
+      s.until("the lost write is found", () => s.status(wrong, id)?.mismatch !== undefined)
+      // The other replica must not learn of the recovery from the new leader.
+      s.wires.lose(({ regionId }, from, to) => regionId === id && (from === wrong || to === wrong))
+      recoverWithout(s, [store])
+      // The first request only makes the store apply its log.
+      for (let requests = 0; requests < 2; requests++) {
+        const answer = askStore(s, wrong, { type: "keepAlone", regionId: id, epoch, next, term })
+        s.assert(answer._tag === "RecoveryRefused", "two replicas of the region are forced")
+        s.forMs(20)
+      }
       s.mustGet("k", "v")
     }
   },

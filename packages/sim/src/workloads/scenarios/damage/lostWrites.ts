@@ -23,7 +23,7 @@ export const withDigests = (store: Partial<StoreConfig> = {}, stores = 3): CalmC
   store: { scrubIntervalMs: 0, ...store }
 })
 
-const perform = (s: Steps, store: SimStore, effect: Effect.Effect<unknown, unknown>): void => {
+export const perform = (s: Steps, store: SimStore, effect: Effect.Effect<unknown, unknown>): void => {
   let isDone = false
   const done = Effect.sync(() => {
     isDone = true
