@@ -2,7 +2,7 @@
  * Destroys most voters of a region or most schedulers, and then follows docs/guide/recovery.md with the code of `ctl`.
  * The command may be killed and run again, and its requests may arrive twice. The rules:
  *
- * - After a success, every range answers a read at once, and every key can be written.
+ * - After a success, every range answers a read at once or after its leader transfer, and every key can be written.
  * - No key ever has two leaders that serve it, and no region that served at the dry run is forced.
  * - A range is called lost only if no survivor has a replica of it, and stranded only if none has a current, intact one.
  * - The dry run has named every range that loses an acknowledged write.
@@ -14,7 +14,7 @@ import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-wo
 import { epochOf, hex, isVoter, overlaps } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Workload } from "../../Workload.ts"
-import { calmOptions } from "../scenarios/calm.ts"
+import { calmOptions, electionMs } from "../scenarios/calm.ts"
 import { bytesOf, Steps } from "../scenarios/steps.ts"
 import { destroyStores } from "./disaster.ts"
 import { hasIntactReplica, Ledger, letters } from "./Ledger.ts"
@@ -37,6 +37,30 @@ const servingNow = (s: Steps): ReadonlyMap<string, number> => {
     return led === undefined ? [] : [{ key, id: led.region.id, asked: s.askRead(led.store, led.region, key) }]
   })
   return new Map(reads.filter(({ asked }) => s.answerOf(asked)._tag === "Read").map(({ id, key }) => [key, id]))
+}
+
+/**
+ * Returns a function that lists the keys which no leader serves. A leader that has answered the command may begin an
+ * ordinary leader transfer a moment later. Only the keys of such a region are read a second time, after the transfer.
+ */
+const watchSilentKeys = (s: Steps): (() => ReadonlyArray<string>) => {
+  const transferredMs = new Map<string, number>()
+  s.onEvent((event) => {
+    if (event.type !== "LeaderTransferStarted") return
+    const { router } = s.cluster.storeOf(event.storeId)!.running!
+    for (const key of letters) {
+      if (router.regionByKey(bytesOf(key))?.region.id === event.regionId) transferredMs.set(key, s.world.nowMs)
+    }
+  })
+  return () => {
+    const sinceMs = s.world.nowMs - electionMs
+    const serving = servingNow(s)
+    const silent = letters.filter((key) => !serving.has(key))
+    if (silent.length === 0 || !silent.every((key) => (transferredMs.get(key) ?? sinceMs) > sinceMs)) return silent
+    s.forMs(electionMs)
+    const afterwards = servingNow(s)
+    return silent.filter((key) => !afterwards.has(key))
+  }
 }
 
 /**
@@ -108,6 +132,7 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
     run.count("forcedRegions")
     if (served.has(event.regionId)) s.world.fail(`region ${event.regionId} was forced although it served`)
   })
+  const silentKeys = watchSilentKeys(s)
   const command = (options: Omit<RecoveryOptions, "ids">) =>
     Effect.andThen(dryRun(access, ids), carryOutRecovery(access, { ids, ...options }))
   const options = {
@@ -129,8 +154,7 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
     `the dry run did not name all of these: ${JSON.stringify(done)}`
   )
   if (done.created.length > 0) run.count("createdEmpty")
-  const serving = servingNow(s)
-  const silent = letters.filter((key) => !serving.has(key))
+  const silent = silentKeys()
   s.assert(silent.length === 0, `the command reported success, but no leader serves ${silent.join(", ")}`)
   for (const key of ledger.acknowledged) {
     if (s.local(s.leader(key).store, key) === key) continue
