@@ -43,6 +43,8 @@ export const unusableFor = (
  * newer list that a dead leader has reported to the scheduler does not count.
  */
 export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen): boolean =>
+  // Damaged replicas that vote can elect each other, but none of them serves.
+  survivors.some((one) => isIntact(one) || one.replica.peers.some(isUnseen)) &&
   survivors.some((candidate) => {
     const { peers, role } = candidate.replica
     if (role === "leader") return true

@@ -108,6 +108,13 @@ export const inRecovery: MutantsByName = {
     from: "without(part, holdersOver(part))",
     to: "[part]"
   },
+  "recovery-trusts-damaged-voters": {
+    what: "a region counts as healthy although all its survivors are damaged, and none of them serves",
+    workload: "scenario/lost-quorum/only-damaged-voters",
+    in: "canElect",
+    from: "isIntact(one) ||",
+    to: "true ||"
+  },
   "recovery-succeeds-unseen": {
     what: "the command reports success although a region answers no read",
     workload: "scenario/lost-quorum/no-false-success",

@@ -161,7 +161,8 @@ const discard = (store: StoreState, { epoch, peerId, regionId }: Discard): Recov
     const isUndecided = ["open", "unknown"].includes(mergeOutcome(store, target))
     if (isUndecided && store.peers.get(target.id)?.isHalted !== true)
       return later(`it is merging into region ${target.id}`)
-  } else if (!peer.isHalted && peer.raft.leaderId !== 0 && isVoter(peer.meta)) return later("it still has a leader")
+  } else if (peer.damaged === undefined && peer.raft.leaderId !== 0 && isVoter(peer.meta))
+    return later("it still has a leader")
   destroyLater(store, peer, "stale", { epoch })
   return { _tag: "Recovered", region: peer.region }
 }

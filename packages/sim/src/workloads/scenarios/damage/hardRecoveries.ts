@@ -14,6 +14,7 @@ import { addLearner, addVoter, bytesOf, change, peerOn, remove, type Steps } fro
 import { giveUp, recover, writeUnrecorded } from "./lostQuorum.ts"
 import { loseRow, perform, withDigests } from "./lostWrites.ts"
 import { isDamaged, victim } from "./replacement.ts"
+import { allow, halt as damageRow, isVoting } from "./twoReplicas.ts"
 
 const recoverWithout = (s: Steps, lost: ReadonlyArray<SimStore>) => {
   giveUp(s, lost)
@@ -288,6 +289,23 @@ export const hardRecoveries: Scenarios = {
       s.assert(first.created.length === 0 && first.stranded.length === 1, "--create-empty has covered the keys")
       const second = runCommand(s, carryOutRecovery(access, { ids, createsEmpty: true, discardsStranded: true }))
       s.assert(second.created.length === 1 && s.status(halted, region.id) === undefined, "the replica is still there")
+    }
+  },
+  "lost-quorum/only-damaged-voters": {
+    what: "keys are stranded if the only survivors are two damaged replicas, although these can elect each other",
+    options: withDigests({ scrubIntervalMs: 50 }, 4),
+    plot: (s, { region, store, followers }) => {
+      s.put("wrong", "1")
+      allow(s, followers)
+      for (const one of followers) damageRow(s, one, "wrong", false)
+      s.until("both vote", () => followers.every((one) => isVoting(one, region.id)))
+      giveUp(s, [store])
+      s.forMs(5 * electionMs)
+      const [access, ids] = [simAccess(s), [store.storeId]]
+      const { stranded } = runCommand(s, dryRun(access, ids))
+      s.assert(stranded[0]?.storeIds.length === 2, "the keys are not called stranded")
+      const { created } = runCommand(s, carryOutRecovery(access, { ids, createsEmpty: true, discardsStranded: true }))
+      s.assert(created.length === 1, "the keys have no new region")
     }
   },
   "lost-quorum/no-false-success": {

@@ -11,13 +11,13 @@ import { isDamaged, rotValue, victim } from "./replacement.ts"
 
 const [wrongKey, otherKey] = ["wrong", "wrong too"]
 
-const allow = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
+export const allow = (s: Steps, stores: ReadonlyArray<SimStore>): void => {
   s.cluster.regions.mayBeDamaged = (id) => stores.some(({ storeId }) => storeId === id)
 }
-const isVoting = ({ running }: SimStore, regionId: number): boolean =>
+export const isVoting = ({ running }: SimStore, regionId: number): boolean =>
   running?.handle.peers.get(regionId)?.voting !== undefined
 
-const halt = (s: Steps, store: SimStore, key: string, isLostWrite = s.rng.chance(0.5)): void => {
+export const halt = (s: Steps, store: SimStore, key: string, isLostWrite = s.rng.chance(0.5)): void => {
   s.holds(store, key, "1")
   if (isLostWrite) loseRow(s, store, key)
   else s.assert(store.disk.rotValue("default", bytesOf(key)), `${store.host.name} has nothing to damage`)
