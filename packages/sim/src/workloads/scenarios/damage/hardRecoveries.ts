@@ -308,6 +308,27 @@ export const hardRecoveries: Scenarios = {
       s.assert(created.length === 1, "the keys have no new region")
     }
   },
+  "lost-quorum/damaged-voter-is-ahead": {
+    what: "an intact replica that a damaged voter cannot catch up continues once that voter's store is named as failed",
+    options: withDigests({ scrubIntervalMs: 50, logGcCountLimit: 8, logGcThreshold: 4 }, 5),
+    plot: (s, { region, store, followers: [second, intact] }) => {
+      s.put("wrong", "1")
+      s.holds(intact, "wrong", "1")
+      s.kill(intact, false)
+      for (let i = 0; i < 60; i++) writeUnrecorded(s, "later", `${i}`)
+      s.forMs(3_000)
+      allow(s, [store, second])
+      for (const one of [second, store]) loseRow(s, one, "wrong", "lock")
+      s.until("both halt", () => [second, store].every((one) => isDamaged(s, one, region.id)))
+      s.start(intact)
+      s.until("one votes", () => [second, store].some((one) => isVoting(one, region.id)))
+      giveUp(s, [isVoting(store, region.id) ? second : store])
+      s.forMs(5 * electionMs)
+      s.assert(s.leads(region.id) === undefined, "the region serves without a recovery")
+      recoverWithout(s, [second, store])
+      s.mustGet("wrong", "1")
+    }
+  },
   "lost-quorum/no-false-success": {
     what: "the command fails, and names the region, if running stores cannot reach each other",
     options: { stores: 4, store: { raftTickMs: 100, leaseMs: 800 } },
