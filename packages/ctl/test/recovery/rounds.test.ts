@@ -1,0 +1,74 @@
+/** What the rounds of a recovery take as proof. One store survives, and store 9 has failed. */
+import { expect, test } from "bun:test"
+import { kvrpcpb, metapb, recoverypb, services } from "@reefkv/wire"
+import { Clock, Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import { CtlError } from "../../src/CtlError.ts"
+import { carryOutRecovery } from "../../src/recovery/removeFailedStores.ts"
+
+const known = { id: 2, start_key: "", end_key: "", epoch: { version: 3, conf_ver: 5 }, peers: [{ id: 7, store_id: 1 }] }
+const leader = {
+  ...known,
+  peers: [{ id: 7, store_id: 1, role: metapb.PeerRole.Voter }],
+  peer_id: 7,
+  role: "leader",
+  term: 6,
+  last_term: 6,
+  last_index: 9,
+  damage: null,
+  is_voting: false
+}
+const answer = (fields = {}) => Effect.succeed(kvrpcpb.RawBatchGetResponse.create(fields))
+const storeOf = (id) => ({ store: { id, state_name: id === 1 ? "Up" : "Tombstone" } })
+
+/** Returns the error's message or the result, and the names of the requests that would have changed the store. */
+const recover = ({ read = answer(), region = known, replicasAt = (_ms) => [leader] }) =>
+  Effect.gen(function* () {
+    const clock = yield* Clock.Clock
+    const nowMs = () => clock.currentTimeMillisUnsafe()
+    const changes = []
+    const access = {
+      clusterId: Effect.succeed(1n),
+      stores: Effect.succeed([storeOf(1)]),
+      store: (id) => Effect.succeed(storeOf(id)),
+      regions: Effect.succeed([region]),
+      replicas: () => Effect.sync(() => replicasAt(nowMs())),
+      call: (_store, method) => {
+        if (method === services.Tikv.methods.RawBatchGet) return read
+        changes.push(method.name)
+        return Effect.succeed(recoverypb.RecoveryResponse.create({ refusal: "not now", isTemporary: true }))
+      },
+      nowMs
+    }
+    const running = yield* Effect.forkChild(carryOutRecovery(access, { ids: [9], createsEmpty: true }))
+    yield* TestClock.adjust(61_000)
+    const outcome = yield* Effect.catch(Fiber.join(running), ({ message }) => Effect.succeed(message))
+    return { outcome, changes }
+  }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise)
+
+const untouched = { outcome: { kept: [], created: [], lost: [], stranded: [] }, changes: [] }
+
+test("a region whose leader answers is served", async () => {
+  expect(await recover({})).toEqual(untouched)
+})
+
+test.each([
+  ["a region error", answer({ regionError: { message: "no quorum" } }), "no quorum"],
+  ["a refusal", answer({ pairs: [{ error: { abort: "wrong version" } }] }), "wrong version"],
+  ["no answer", Effect.fail(new CtlError({ message: "timed out" })), "timed out"]
+])("a leader that gives %s is no success", async (_, read, problem) => {
+  expect((await recover({ read })).outcome).toContain(`region 2 answers no read: ${problem}`)
+})
+
+test.each([
+  { version: 2, conf_ver: 5 },
+  { version: 3, conf_ver: 4 }
+])("a region that the scheduler knows only at %j is no success", async (epoch) => {
+  const { outcome } = await recover({ region: { ...known, epoch } })
+  expect(outcome).toContain("the scheduler has no current report of region 2")
+})
+
+test("a replica that only one reading has missed gets no empty region", async () => {
+  expect(await recover({ replicasAt: (ms) => (ms === 0 ? [] : [leader]) })).toEqual(untouched)
+  expect((await recover({ replicasAt: () => [] })).changes).toContain("CreateRegion")
+})
