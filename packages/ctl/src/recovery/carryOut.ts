@@ -18,13 +18,14 @@ const outcomeOf = ({ isTemporary, refusal, region }: recoverypb.RecoveryResponse
   region === undefined ? { reason: refusal, isTemporary } : undefined
 
 export const storeRequests = (access: ClusterAccess, clusterId: bigint) => ({
-  keep: (store: PdStore, { end, epoch, nextEpoch, regionId, start, term, unusablePeerIds }: Kept) => {
+  keep: (store: PdStore, { end, epoch, needsNewId, nextEpoch, regionId, start, term, unusablePeerIds }: Kept) => {
     const request = recoverypb.KeepReplicaRequest.create({
       clusterId,
       regionId,
       epoch: metapb.RegionEpoch.create(epoch),
       nextEpoch: metapb.RegionEpoch.create(nextEpoch),
       term,
+      needsNewId: needsNewId === true,
       unusablePeerIds: [...unusablePeerIds],
       startKey: fromHex(start),
       endKey: fromHex(end)

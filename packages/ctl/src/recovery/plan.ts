@@ -45,6 +45,8 @@ export interface Kept extends HexRange {
   readonly mismatch?: string
   /** The region that must first finish a split or a merge, because the outcome decides who has these keys. */
   readonly waitsFor?: number
+  /** Set if the region may have merged into another one. It then continues under a new id. */
+  readonly needsNewId?: true
 }
 
 export interface Lost extends HexRange {
@@ -143,6 +145,19 @@ const grant = (claims: ReadonlyArray<Claim>, claimsOver: (range: HexRange) => Re
 }
 
 /**
+ * True unless the views show that the region still existed at the end. `own` are the views of the region. A merge leaves
+ * a newer region over its last range, or a gap at the scheduler if only one half of a later split has reported.
+ */
+const mayHaveMerged = (
+  own: ReadonlyArray<View>,
+  viewsOver: (range: HexRange) => ReadonlyArray<View>,
+  knownOver: (range: HexRange) => ReadonlyArray<View>
+): boolean => {
+  const last = own.reduce((a, b) => (b.version > a.version ? b : a))
+  return highest(viewsOver(last), "version") > last.version || knownOver(last).length === 0
+}
+
+/**
  * `failed` are all stores that never run again. `replicas` must contain all replicas of the stores in `seen`. A member
  * on any other store counts as usable if the scheduler lists it.
  */
@@ -160,6 +175,7 @@ export const planRecovery = (
   const views = [...known.map(viewOfKnown), ...held]
   const viewsOf = Map.groupBy(views, ({ regionId }) => regionId)
   const viewsOver = overlapSearch(views)
+  const knownOver = overlapSearch(known.map(viewOfKnown))
   const claims: ReadonlyArray<Claim> = [
     ...[...survivors.values()].flatMap((own) => claimOf(own, isUnseen) ?? []),
     ...known
@@ -198,7 +214,8 @@ export const planRecovery = (
         failed.has(store_id) ? [] : [id]
       ),
       ...(typeof replica.mismatch === "string" && { mismatch: replica.mismatch }),
-      ...(waitsFor !== undefined && { waitsFor })
+      ...(waitsFor !== undefined && { waitsFor }),
+      ...(canCut(choice) && mayHaveMerged(own, viewsOver, knownOver) && { needsNewId: true })
     }
   })
 
@@ -212,7 +229,7 @@ export const planRecovery = (
   const holders = held.filter((one) => canCut(one) || !isRemoved(one))
   return {
     kept: kept.sort(byStart),
-    ...describeHoles(without(allKeys, taken), known, holders, viewsOver, highest(views, "version")),
+    ...describeHoles(without(allKeys, taken), knownOver, holders, viewsOver, highest(views, "version")),
     healthyCount: taken.length - kept.length
   }
 }
@@ -220,12 +237,11 @@ export const planRecovery = (
 /** Divides the ranges that no region gets into lost and stranded ones, at the bounds of the scheduler's regions. */
 const describeHoles = (
   holes: ReadonlyArray<HexRange>,
-  known: ReadonlyArray<PdRegion>,
+  knownOver: (range: HexRange) => ReadonlyArray<View>,
   holders: ReadonlyArray<Held>,
   viewsOver: (range: HexRange) => ReadonlyArray<View>,
   versionMax: number
 ): Pick<Plan, "lost" | "stranded"> => {
-  const knownOver = overlapSearch(known.map(viewOfKnown))
   const holdersOver = overlapSearch(holders)
   const parts = holes.flatMap((hole): ReadonlyArray<Lost> => {
     const regions = knownOver(hole)

@@ -81,6 +81,12 @@ export const inRecovery: MutantsByName = {
     in: "makeRounds",
     from: "if (reasons.length === 0) yield* discardAll(situation, leftovers(situation, held, holes))"
   },
+  "recovery-revives-a-merged-id": {
+    what: "a merged region continues under its old id, although other stores have its later epochs and its tombstone",
+    workload: "scenario/lost-quorum/revived-source",
+    in: "mayHaveMerged",
+    from: 'highest(viewsOver(last), "version") > last.version ||'
+  },
   "recovery-waits-for-a-healthy-target": {
     what: "a frozen source without a quorum waits for ever for a target that is never asked to decide",
     workload: "scenario/lost-quorum/frozen-source",

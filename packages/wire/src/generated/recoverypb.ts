@@ -23,6 +23,8 @@ export interface KeepReplicaRequest {
   /** The replica gives up its keys outside this range. */
   startKey: Uint8Array
   endKey: Uint8Array
+  /** The region continues under a new id, because it may have merged into another region. */
+  needsNewId: boolean
 }
 
 function makeKeepReplicaRequest(partial: Partial<KeepReplicaRequest> = {}): KeepReplicaRequest {
@@ -34,11 +36,16 @@ function makeKeepReplicaRequest(partial: Partial<KeepReplicaRequest> = {}): Keep
     term: partial.term ?? 0,
     unusablePeerIds: partial.unusablePeerIds ?? [],
     startKey: partial.startKey ?? EMPTY,
-    endKey: partial.endKey ?? EMPTY
+    endKey: partial.endKey ?? EMPTY,
+    needsNewId: partial.needsNewId ?? false
   }
 }
 
 export function writeKeepReplicaRequest(m: KeepReplicaRequest, w: Writer): void {
+  if (m.needsNewId) {
+    w.bool(m.needsNewId)
+    w.tag(72)
+  }
   if (m.endKey.length > 0) {
     w.bytes(m.endKey)
     w.tag(66)
@@ -88,7 +95,8 @@ export function readKeepReplicaRequest(r: Reader, end: number): KeepReplicaReque
     term: 0,
     unusablePeerIds: [],
     startKey: EMPTY,
-    endKey: EMPTY
+    endKey: EMPTY,
+    needsNewId: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -129,8 +137,11 @@ export function readKeepReplicaRequest(r: Reader, end: number): KeepReplicaReque
       case 66:
         m.endKey = r.bytes()
         break
+      case 72:
+        m.needsNewId = r.bool()
+        break
       default:
-        r.unknown(tag, "recoverypb.KeepReplicaRequest", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "recoverypb.KeepReplicaRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9])
     }
   }
   return m

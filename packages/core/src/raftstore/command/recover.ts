@@ -6,7 +6,7 @@
  *      then need the same recovery.
  *   2. Once they are applied, the region gets this peer as its only member, and a higher epoch and term. The peer
  *      starts again with this state, as after a restart of the store, and elects itself. If it has missed a split, it
- *      also gives up the keys that the request excludes.
+ *      also gives up the keys that the request excludes. If it may have missed a merge, it gets a new id (`rename`).
  *
  * The frozen source of a merge is unfrozen in step 2, but only after its target has decided. That may need the target's
  * recovery.
@@ -35,7 +35,7 @@ import { type Command, CommandError, decodeCommand } from "../codec/commandCodec
 import { decodeConfChange } from "../codec/confChangeCodec.ts"
 import { confStateOf } from "../codec/confState.ts"
 import type { RecoveryAnswer, RecoveryDue, RecoveryRequest } from "../contract/Recovery.ts"
-import { afterRecovery, emptyLineage, putLineage, readLineage } from "../disk/lineage.ts"
+import { afterRecovery, emptyLineage, type Lineage, putLineage, readLineage } from "../disk/lineage.ts"
 import { deleteOwnedData, ownedRange } from "../disk/ownedData.ts"
 import {
   initialApplyState,
@@ -44,9 +44,10 @@ import {
   readAllRegionStates,
   readRegionState
 } from "../disk/records.ts"
+import { putTombstone } from "../disk/tombstone.ts"
 import { failedChecksMax } from "../disk/unreadable.ts"
 import { noticeLogDamage } from "../peer/damage.ts"
-import { destroyLater, refuseAll, startClearing } from "../peer/destroy.ts"
+import { destroyLater, publishDestroyed, refuseAll, startClearing } from "../peer/destroy.ts"
 import { mergeOutcome } from "../peer/mergeSource.ts"
 import type { Peer } from "../state/Peer.ts"
 import { encodeHardState, PeerStorage } from "../state/PeerStorage.ts"
@@ -106,13 +107,15 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   const range = keptRange(region, request)
   if (range === undefined) return refused("the replica has none of the keys to keep")
   const cutOff = outside(region, range)
+  const { newIds } = request
+  const keepsVersion = freeze === undefined && cutOff.length === 0 && newIds === undefined
   const next: metapb.Region = {
     ...region,
     ...range,
     peers: [{ ...peer.meta, role: metapb.PeerRole.Voter }],
     regionEpoch: {
       confVer: Math.max(confVer + 1, request.next.confVer),
-      version: Math.max(freeze === undefined && cutOff.length === 0 ? version : version + 1, request.next.version)
+      version: Math.max(keepsVersion ? version : version + 1, request.next.version)
     }
   }
   const term = Math.max(raft.term, request.term)
@@ -120,21 +123,71 @@ const keepAlone = Effect.fnUntraced(function* (store: StoreState, request: KeepA
   const cut = unreadableCut(peer, commit, term)
   if (mustReadAgain(store, peer)) return later("a read of its log has failed")
   yield* saveHardState(store, peer, hardState, cut)
-  const batch = new WriteBatch()
-  putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
-  putLineage(batch, next.id, afterRecovery(readLineage(store.engine.latest, region, peer), next, peer))
-  yield* store.engine.write(batch, { sync: true })
-  const alone = restartPeer(store, peer, next)
+  const alone = yield* newIds === undefined ? rewrite(store, peer, next) : rename(store, peer, next, newIds)
   // Delete the keys that were given up only now, because the old peer could still answer stale reads of them.
   for (const part of cutOff) {
     store.outgoing.onClearing(part)
     startClearing(store, { start: part.startKey, end: part.endKey })
   }
   alone.raft.campaign()
-  const summary = `the members on stores ${region.peers.flatMap(({ id, storeId }) => (id === peer.id ? [] : [storeId])).join(", ")} are given up`
-  store.emit({ type: "ConfChangeApplied", storeId: store.storeId, regionId: next.id, region: next, summary })
-  return { _tag: "Recovered", region: next } satisfies RecoveryAnswer as RecoveryAnswer
+  const origin = newIds === undefined ? "" : `formerly region ${region.id}: `
+  const summary = `${origin}the members on stores ${region.peers.flatMap(({ id, storeId }) => (id === peer.id ? [] : [storeId])).join(", ")} are given up`
+  store.emit({
+    type: "ConfChangeApplied",
+    storeId: store.storeId,
+    regionId: alone.regionId,
+    region: alone.region,
+    summary
+  })
+  return { _tag: "Recovered", region: alone.region } satisfies RecoveryAnswer as RecoveryAnswer
 })
+
+/** Stores `next` as the peer's region, and returns the restarted peer. */
+const rewrite = Effect.fnUntraced(function* (store: StoreState, peer: Peer, next: metapb.Region) {
+  const batch = new WriteBatch()
+  putRegionState(batch, { kind: "Normal", region: next, removedPeerId: 0 })
+  putLineage(batch, next.id, afterRecovery(readLineage(store.engine.latest, peer.region, peer), next, peer))
+  yield* store.engine.write(batch, { sync: true })
+  return restartPeer(store, peer, next)
+})
+
+/**
+ * Gives the peer's data to a new region with the range and the epoch of `next`, and returns its peer. The id of a merged
+ * region must never be used again. A store with its tombstone creates no peer for that id and tells such peers to
+ * destroy themselves, and a snapshot of the merge's target deletes the replica that has that id.
+ */
+const rename = Effect.fnUntraced(function* (
+  store: StoreState,
+  old: Peer,
+  next: metapb.Region,
+  { peerId, regionId }: NonNullable<KeepAlone["newIds"]>
+) {
+  const meta = metapb.Peer.create({ id: peerId, storeId: store.storeId })
+  const region = { ...next, id: regionId, peers: [meta] }
+  const lineage = afterRecovery(readLineage(store.engine.latest, old.region, old), region, initialApplyState)
+  const batch = new WriteBatch()
+  // With `mergedInto`, the tombstone makes the other survivors of the old region destroy themselves.
+  putTombstone(batch, { region: next, removedPeerId: old.id, mergedInto: region })
+  yield* writeNewRegion(store, batch, region, lineage)
+  publishDestroyed(store, old, "stale")
+  return startNewRegion(store, region, meta)
+})
+
+const writeNewRegion = (store: StoreState, batch: WriteBatch, region: metapb.Region, lineage: Lineage) => {
+  putRegionState(batch, { kind: "Normal", region, removedPeerId: 0 })
+  putApplyState(batch, region.id, initialApplyState)
+  putLineage(batch, region.id, lineage)
+  return store.engine.write(batch, { sync: true })
+}
+
+const startNewRegion = (store: StoreState, region: metapb.Region, meta: metapb.Peer): Peer => {
+  const storage = new PeerStorage(store.services.raftLog, region, initialApplyState, store.outgoing)
+  const peer = store.makePeer({ region, meta, storage, voteQuietTicks: 0 })
+  store.regions.add(peer, "bootstrap")
+  peer.raft.setNow(store.leaseNowMs)
+  store.touch(peer)
+  return peer
+}
 
 /** The part of the region's range that lies within the request's. Undefined if there is none. */
 const keptRange = ({ endKey, startKey }: metapb.Region, { within }: KeepAlone): KeepAlone["within"] => {
@@ -307,15 +360,7 @@ const createEmpty = Effect.fnUntraced(function* (store: StoreState, region: meta
   const batch = new WriteBatch()
   const range = ownedRange(region)
   if (range !== undefined) deleteOwnedData(store.engine, batch, range)
-  putRegionState(batch, { kind: "Normal", region, removedPeerId: 0 })
-  putApplyState(batch, region.id, initialApplyState)
-  putLineage(batch, region.id, emptyLineage(region))
-  yield* store.engine.write(batch, { sync: true })
-  const storage = new PeerStorage(store.services.raftLog, region, initialApplyState, store.outgoing)
-  const peer = store.makePeer({ region, meta, storage, voteQuietTicks: 0 })
-  store.regions.add(peer, "bootstrap")
-  peer.raft.setNow(store.leaseNowMs)
-  peer.raft.campaign()
-  store.touch(peer)
+  yield* writeNewRegion(store, batch, region, emptyLineage(region))
+  startNewRegion(store, region, meta).raft.campaign()
   return { _tag: "Recovered", region } satisfies RecoveryAnswer as RecoveryAnswer
 })

@@ -20,6 +20,8 @@ export type RecoveryRequest =
       readonly unusablePeerIds?: ReadonlyArray<PeerId>
       /** The replica gives up its keys outside this range, because newer regions have them. */
       readonly within?: Pick<metapb.Region, "startKey" | "endKey">
+      /** Unused ids under which the replica continues, because its region may have merged into another one. */
+      readonly newIds?: { readonly regionId: RegionId; readonly peerId: PeerId } | undefined
     }
   | {
       /** Destroys a replica from which no region continues, if it still has this id and epoch. */

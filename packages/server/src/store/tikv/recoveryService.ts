@@ -36,18 +36,22 @@ export const recoveryBindings = Effect.fnUntraced(function* (parts: {
   return [
     binder.unary(
       methods.KeepReplica,
-      ({ clusterId: named, endKey, epoch, nextEpoch, regionId, startKey, term, unusablePeerIds }) =>
+      ({ clusterId: named, endKey, epoch, needsNewId, nextEpoch, regionId, startKey, term, unusablePeerIds }) =>
         recover(
           named,
-          Effect.succeed({
-            type: "keepAlone",
-            regionId,
-            epoch: epoch ?? metapb.RegionEpoch.create(),
-            next: nextEpoch ?? metapb.RegionEpoch.create(),
-            term,
-            unusablePeerIds,
-            within: { startKey: copyBytes(startKey), endKey: copyBytes(endKey) }
-          })
+          Effect.map(
+            needsNewId ? Effect.all({ regionId: newId, peerId: newId }) : Effect.succeed(undefined),
+            (newIds) => ({
+              type: "keepAlone",
+              newIds,
+              regionId,
+              epoch: epoch ?? metapb.RegionEpoch.create(),
+              next: nextEpoch ?? metapb.RegionEpoch.create(),
+              term,
+              unusablePeerIds,
+              within: { startKey: copyBytes(startKey), endKey: copyBytes(endKey) }
+            })
+          )
         )
     ),
     binder.unary(methods.DiscardReplica, ({ clusterId: named, epoch, peerId, regionId }) =>

@@ -130,7 +130,8 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   s.onEvent((event) => {
     if (event.type !== "ConfChangeApplied" || !event.summary.endsWith("are given up")) return
     run.count("forcedRegions")
-    if (served.has(event.regionId)) s.world.fail(`region ${event.regionId} was forced although it served`)
+    const id = Number(/^formerly region (\d+)/.exec(event.summary)?.[1] ?? event.regionId)
+    if (served.has(id)) s.world.fail(`region ${id} was forced although it served`)
   })
   const silentKeys = watchSilentKeys(s)
   const command = (options: Omit<RecoveryOptions, "ids">) =>

@@ -211,6 +211,29 @@ export const hardRecoveries: Scenarios = {
       s.until("the leftover is gone", () => s.status(away, merging.sourceId) === undefined)
     }
   },
+  "lost-quorum/revived-source": {
+    what: "a region that continues from a replica which missed its merge gets a replica beside the merge's tombstone",
+    options: { stores: 6 },
+    plot: (s, { store, followers: [second, away], spares: [witness, added] }) => {
+      const [left] = s.splitInto("m")
+      for (const key of ["a", "z"]) s.put(key, "1")
+      for (const id of [left!.region.id, s.region("z").id]) s.untilReplicated(id)
+      s.kill(away, false)
+      for (const key of ["a", "z"]) move(s, key, away, witness)
+      new Merging(s, "a", "z").complete()
+      move(s, "a", witness, added)
+      s.until("only the tombstones are left", () => s.status(witness, s.region("z").id) === undefined)
+      const lost = [store, second, added]
+      giveUp(s, lost)
+      s.start(away)
+      recoverWithout(s, lost)
+      s.addCaughtUp("a", witness)
+      s.holds(witness, "a", "1")
+      s.kill(away)
+      s.start(away)
+      for (const key of ["a", "z"]) s.mustGet(key, "1")
+    }
+  },
   "lost-quorum/frozen-source": {
     what: "the frozen source of a merge is recovered although its target has a quorum, and waits for a decision",
     options: { stores: 4 },
