@@ -211,10 +211,12 @@ const replace = (view: ClusterView, region: RegionInfo, peer: metapb.Peer, troub
   // be stopped next.
   const target: StoreId | undefined =
     learner?.storeId ?? (trouble === "away" ? targetWithin("permanent") : undefined) ?? targetWithin(widest)
-  // A damaged only voter sends no snapshot, so an empty replica cannot replace it.
-  const isStuck = trouble === "damaged" && learner === undefined && isVoter(peer) && peers.filter(isVoter).length === 1
-  if (target !== undefined && isStuck && votersAmong(view.config.maxReplicas) > 1) {
-    return nothing(`the only voter, on store ${peer.storeId}, is damaged and cannot be copied`)
+  // A damaged only voter may send no snapshot, so add a learner first. It replaces the voter only once it has the data.
+  const isAlone = trouble === "damaged" && learner === undefined && isVoter(peer) && peers.filter(isVoter).length === 1
+  if (target !== undefined && isAlone && votersAmong(view.config.maxReplicas) > 1) {
+    return peers.length < view.config.maxReplicas
+      ? planAdd(view, region, target, "learner", makeUp)
+      : nothing(`the only voter, on store ${peer.storeId}, is damaged, and no learner can replace it`)
   }
   if (target !== undefined) return planReplace(view, region, peer.storeId, target, words(`replace-${trouble}-replica`))
   if (isLearner(peer)) return planRemove(view, region, peer.storeId, words(`remove-extra-${trouble}-replica`))

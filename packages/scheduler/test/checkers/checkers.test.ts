@@ -120,11 +120,12 @@ describe("replica checker", () => {
     expect(words(checkReplica(world.view, lagging))).toStartWith("no store to replace the damaged replica on store 3")
   })
 
-  test("damaged: an only voter is not moved to an empty store, but an intact learner replaces it", () => {
+  test("damaged: an only voter is not moved to an empty store, but gets a learner, which then replaces it", () => {
     const world = new DecisionWorld().stores(1, 2)
     const alone = world.region({ stores: [1] })
     world.store(1, { stats: { damagedRegionsId: [alone.meta.id] } })
-    expect(words(checkReplica(world.view, alone))).toBe("the only voter, on store 1, is damaged and cannot be copied")
+    const first = checkReplica(world.view, alone)
+    expect(first._tag === "Plan" && first.plan.steps).toMatchObject([{ type: "addLearner", storeId: 2 }])
     const copied = world.region({ stores: [1], learners: [2] })
     world.store(1, { stats: { damagedRegionsId: [copied.meta.id] } })
     expect(descOf(checkReplica(world.view, copied))).toBe("replace-damaged-replica")
