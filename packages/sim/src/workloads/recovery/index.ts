@@ -12,13 +12,13 @@ import type { RegionStatus } from "@reefkv/core"
 import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
 import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
 import { epochOf, hex, isVoter, overlaps } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import type { Workload } from "../../Workload.ts"
 import { calmOptions, electionMs } from "../scenarios/calm.ts"
 import { bytesOf, Steps } from "../scenarios/steps.ts"
 import { destroyStores } from "./disaster.ts"
 import { hasIntactReplica, Ledger, letters } from "./Ledger.ts"
-import { runCommand } from "./runCommand.ts"
+import { destroy, runCommand } from "./runCommand.ts"
 import { destroySchedulers, keepAlone } from "./schedulers.ts"
 import { simAccess } from "./simAccess.ts"
 
@@ -115,7 +115,31 @@ const checkPlan = (s: Steps, plan: Plan): void => {
   }
 }
 
-const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>): void => {
+const isSound = (status: RegionStatus | undefined): status is RegionStatus =>
+  status !== undefined && status.damage === undefined && status.mismatch === undefined
+
+/**
+ * The store that the guide says to stop if the command has failed: it has a damaged replica of a region that the error
+ * names, and an intact replica of that region is too far behind to catch up without a snapshot.
+ */
+const storeToStop = (s: Steps, error: string): SimStore | undefined => {
+  const { runningStores } = s.cluster
+  const id = Number(/region (\d+) has no leader/.exec(error)?.[1] ?? 0)
+  const intact = runningStores.map((store) => s.status(store, id)).filter(isSound)
+  return runningStores.find((store) => {
+    const status = s.status(store, id)
+    const truncatedIndex = status?.truncatedIndex ?? 0
+    return !isSound(status) && intact.some(({ lastIndex }) => lastIndex < truncatedIndex)
+  })
+}
+
+/** `namedEarlier` are the ranges of earlier dry runs. */
+const recoverStores = (
+  s: Steps,
+  ledger: Ledger,
+  dead: ReadonlyArray<SimStore>,
+  namedEarlier: ReadonlyArray<HexRange> = []
+): void => {
   const { cluster, rng, run } = s
   const ids = dead.map(({ storeId }) => storeId)
   s.forMs(cluster.options.scheduler.storeDisconnectedMs! + rng.between(100, 600))
@@ -142,7 +166,18 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   }
   if (plan.stranded.length > 0) run.count("stranded")
   if (rng.chance(0.3)) runCommand(s, Effect.timeoutOption(command(options), rng.between(10, 700)))
-  let done = runCommand(s, command(options))
+  const named = [...namedEarlier, ...plan.kept, ...plan.lost, ...plan.stranded]
+  const result = runCommand(s, Effect.result(command(options)))
+  if (Result.isFailure(result)) {
+    const store = storeToStop(s, result.failure.message)
+    if (store === undefined) throw s.world.fail(`the command failed: ${result.failure}`)
+    run.count("stoppedDamagedStores")
+    served.clear()
+    destroy(s, store)
+    recoverStores(s, ledger, [...dead, store], named)
+    return
+  }
+  let done = result.success
   // A replica with wrong rows halts if its log makes it a spare voter. The command then says that its keys are stranded.
   if (
     done.stranded.length > 0 &&
@@ -160,22 +195,21 @@ const recoverStores = (s: Steps, ledger: Ledger, dead: ReadonlyArray<SimStore>):
   for (const key of ledger.acknowledged) {
     if (s.local(s.leader(key).store, key) === key) continue
     run.count("lostWrites")
-    s.assert(
-      covers([...plan.kept, ...plan.lost, ...plan.stranded], key),
-      `${key} is lost, and the dry run did not name it`
-    )
+    s.assert(covers(named, key), `${key} is lost, and the dry run did not name it`)
     s.assert(!held.has(key) || covers(plan.stranded, key), `${key} is lost, although a survivor had it`)
   }
 }
 
 /**
- * An only voter with a lost write sends no snapshot, so its region gets no new replicas. The guide then asks for a
- * restore or a salvage. Deleting the region's keys stands for that here.
+ * A replica with a lost write sends no snapshot, so a region without an intact voter gets no new replicas. The guide then
+ * asks for a restore or a salvage. Deleting the region's keys stands for that here.
  */
 const clearWrongRows = (s: Steps): void => {
   for (const key of letters) {
     const { region, status, store } = s.leader(key)
-    if (status.mismatch === undefined || region.peers.filter(isVoter).length > 1) continue
+    const hasSoundVoter = (one: SimStore) =>
+      region.peers.some((peer) => peer.storeId === one.storeId && isVoter(peer)) && isSound(s.status(one, region.id))
+    if (status.mismatch === undefined || s.cluster.runningStores.some(hasSoundVoter)) continue
     s.run.count("onlyVotersWithWrongRows")
     const header = { regionId: region.id, epoch: epochOf(region), peer: undefined, term: 0, deadlineMs: 0 }
     const commands = [{ type: "deleteRange", cf: "default", start: region.startKey, end: region.endKey } as const]
