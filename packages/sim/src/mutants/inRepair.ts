@@ -232,7 +232,7 @@ export const inRepair: MutantsByName = {
     what: "a region that goes on from one replica does not replace the regions into which the others had split it",
     workload: "scenario/lost-quorum/two-of-three",
     in: "keepAlone",
-    from: "Math.max(freeze === undefined && cutOff.length === 0 ? version : version + 1, request.next.version)",
+    from: "Math.max(keepsVersion ? version : version + 1, request.next.version)",
     to: "version"
   },
   "recovered-beside-its-quorum": {
