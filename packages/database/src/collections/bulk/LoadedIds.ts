@@ -1,12 +1,12 @@
 /**
  * Generates the ids for the rows of a `load`. The schema must see a row's id before the row is written, so serial ids
  * are reserved in blocks, each in a separate transaction. The unused ids of the last block are released, unless another
- * writer has taken a later id.
+ * writer has created a row since.
  */
 import { unpackKey } from "@reefkv/format/internal"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
-import { keepIds, lockLastId, nextId, storeLastId } from "../keys/serialIds.ts"
+import { keepIds, lockIds, lockLastId, nextId, reserveIds } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 
@@ -65,8 +65,8 @@ export class LoadedIds {
     const { definition, write } = this.writer
     if (definition.generate !== "serial") return
     await write(noRows, async (txn) => {
-      const lastId = await lockLastId(txn, definition.name)
-      await keepIds(txn, definition.name, lastId === lastReserved ? Math.min(lastUsed, lastId) : lastId)
+      const { isReserved, lastId } = await lockIds(txn, definition.name)
+      await keepIds(txn, definition.name, isReserved && lastId === lastReserved ? Math.min(lastUsed, lastId) : lastId)
     })
   }
 
@@ -75,7 +75,7 @@ export class LoadedIds {
     const { name } = definition
     const first = await write(noRows, async (txn) => {
       const id = await nextId(txn, name, Math.max(this.lastUsed, await lockLastId(txn, name)))
-      storeLastId(txn, name, id + blockIds - 1)
+      reserveIds(txn, name, id + blockIds - 1)
       return id
     })
     this.lastUsed = first - 1

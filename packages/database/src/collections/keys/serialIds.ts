@@ -1,4 +1,9 @@
-/** The ids of `generate: "serial"`. The key `serialKey` holds the highest id that `create` or a finished `load` has stored. */
+/**
+ * The ids of `generate: "serial"`. The key `serialKey` holds the highest id that `create` or a finished `load` has stored.
+ *
+ * A running `load` stores the end of its reserved block there, as a bigint. Every other writer stores a number, so the
+ * load can tell whether an id of the block may have been used. All releases read both types.
+ */
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
   decodeValue,
@@ -12,13 +17,31 @@ import {
 } from "@reefkv/format/internal"
 import { CollectionError } from "../../errors/errors.ts"
 
+export interface StoredIds {
+  readonly lastId: number
+  /** True if `lastId` is the end of a block whose unused ids a `load` may still release. */
+  readonly isReserved: boolean
+}
+
 /**
  * Locks and returns the highest stored id. Other transactions that create rows wait until this transaction ends.
  * Without the lock they would conflict and retry repeatedly.
  */
-export const lockLastId = async (txn: KvTransaction, collection: string): Promise<number> => {
+export const lockIds = async (txn: KvTransaction, collection: string): Promise<StoredIds> => {
   const stored = await txn.getForUpdate(serialKey(collection))
-  return stored === undefined ? 0 : Number(decodeValue(stored))
+  const lastId = stored === undefined ? 0 : decodeValue(stored)
+  return { lastId: Number(lastId), isReserved: typeof lastId === "bigint" }
+}
+
+export const lockLastId = async (txn: KvTransaction, collection: string): Promise<number> =>
+  (await lockIds(txn, collection)).lastId
+
+export const reserveIds = (txn: KvTransaction, collection: string, lastId: number): void =>
+  txn.put(serialKey(collection), encodeValue(BigInt(lastId)))
+
+/** Makes sure that no id up to `id`, which the program may have chosen, is generated later. Call it like `storeLastId`. */
+export const recordId = (txn: KvTransaction, collection: string, stored: StoredIds, id: number): void => {
+  if (id > stored.lastId || stored.isReserved) storeLastId(txn, collection, Math.max(id, stored.lastId))
 }
 
 /**

@@ -5,7 +5,7 @@
 import { unpackKey } from "@reefkv/format"
 import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
 import type { PutOptions } from "../contract/Table.ts"
-import { lockLastId, nextId, storeLastId } from "../keys/serialIds.ts"
+import { lockIds, lockLastId, nextId, recordId, storeLastId } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
 import { updatedValue } from "../rows/returnedValue.ts"
 import {
@@ -71,9 +71,9 @@ const insertingSerial =
   async (txn, shape) => {
     const { keyTypes, name } = creation.writer.definition
     const id = Number(unpackKey(row.packed, keyTypes)[0])
-    const lastId = await lockLastId(txn, name)
+    const stored = await lockIds(txn, name)
     const output = await inserting(creation, row)(txn, shape)
-    if (id > lastId) storeLastId(txn, name, id)
+    recordId(txn, name, stored, id)
     return output
   }
 

@@ -8,7 +8,7 @@ import { takenCopyOf, withBaseOf } from "../../schemas/bases.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { hasTransforms } from "../../schemas/quickChecks.ts"
 import { type Fields, isFields } from "../../schemas/withDefaults.ts"
-import { highestId, idAfter, lockLastId, storeLastId } from "../keys/serialIds.ts"
+import { highestId, idAfter, lockIds, recordId } from "../keys/serialIds.ts"
 import { uuidv7Source } from "../keys/uuidv7.ts"
 import { CreatedRows } from "./CreatedRows.ts"
 import { allKeys, type Creation, claimOfNewIds, keyBeforeCheck, lastIds, needsId } from "./creation.ts"
@@ -84,8 +84,8 @@ const insertingSerial =
     // A schema with transforms gets copies, because a transform may change its input in place, and the transaction may
     // be retried.
     const needsCopies = !isUnchecked(schema) && hasTransforms(schema)
-    const storedId = await lockLastId(txn, name)
-    let lastId = withoutId.size === 0 ? storedId : await highestId(txn, name, storedId)
+    const stored = await lockIds(txn, name)
+    let lastId = withoutId.size === 0 ? stored.lastId : await highestId(txn, name, stored.lastId)
     txn.allowTimeFor(withoutId.size, 0)
     const all = new CreatedRows(creation, length)
     await all.fill((index) => {
@@ -103,6 +103,6 @@ const insertingSerial =
     // If all ids are generated, the rows need not be read: the scan for the highest id has shown that no row has such
     // an id.
     const values = await all.insert(txn, shape, withoutId.size === length ? insertAbsentRows : insertRows)
-    if (lastId > storedId) storeLastId(txn, name, lastId)
+    recordId(txn, name, stored, lastId)
     return { lastId, values }
   }

@@ -156,6 +156,24 @@ test("a create during a load gets an id that the load does not use or give back"
   expect([await table.list().keys(), (await table.create({ name: "c" })).id]).toEqual([[[1], [2]], 2_050])
 })
 
+test.each([
+  ["create", (table, id) => table.create({ id, name: "between" })],
+  ["createMany", (table, id) => table.createMany([{ id, name: "between" }])],
+  ["load", (table, id) => table.load([{ id, name: "between" }])]
+])("a load does not give back an id of its block that %s has stored meanwhile", async (_, store) => {
+  for (const id of [3, 100, 2_048]) {
+    const table = db.in(collection(`ids${id}`, { key: [Number], keyFields: ["id"], generate: "serial", value: named }))
+    const rows = async function* () {
+      yield { name: "a" }
+      await store(table, id)
+      await table.delete(id)
+      yield { name: "b" }
+    }
+    await table.load(rows())
+    expect((await table.create({ name: "c" })).id).toBe(2_049)
+  }
+})
+
 test("serial ids follow a given id that the schema converts", async () => {
   const value = named.extend({ id: z.coerce.number() })
   const table = db.in(collection("serial", { key: [Number], keyFields: ["id"], generate: "serial", value }))
