@@ -5,7 +5,7 @@
  *    data.journal*   the newest writes, until the store is closed (RocksdbJournal.ts)
  *    data.durable    how many batches the store must have (durableBatch.ts)
  *    raft/           the raft log, on SQLite
- *    engine          the marker: written when all parts exist
+ *    engine          the marker: written when all parts exist. Locked too, in case `store.lock` is deleted
  *    store.lock      locked while a process has the store open
  *
  * `data/pair` and `raft/pair` hold the same random id. RocksDB and SQLite replace missing files by empty ones, and the store
@@ -25,6 +25,7 @@ import {
   writeWholeFile
 } from "@reefkv/disk/internal"
 import { checkDirectoryMarker, EngineError, readDirectoryMarker, writeDirectoryMarker } from "@reefkv/engine"
+import { canLockMarker } from "@reefkv/engine/internal"
 import type { Binding } from "./binding.ts"
 import { removeDurableBatch } from "./durableBatch.ts"
 import { useEarlierManifest } from "./earlierManifest.ts"
@@ -34,6 +35,7 @@ import { missingFile, toEngineError } from "./rocksdbError.ts"
 export const dataFolder = "data"
 export const raftFolder = "raft"
 const lockName = "store.lock"
+const markerName = "engine"
 
 /**
  * For each folder, the file whose absence means that the folder has no database. RocksDB's CURRENT names the MANIFEST,
@@ -56,15 +58,28 @@ export interface OpenedDirectory {
 
 /** Checks and locks the directory. `folders` are the parts that the caller will open. Throws EngineError. */
 export const openDirectory = (binding: Binding, directory: string, folders: ReadonlyArray<Folder>): OpenedDirectory => {
-  let lock = 0
+  const locks: Array<number> = []
+  // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the
+  // directory releases it. Our locks belong to their descriptors (`flock`).
+  const lock = (name: string) => {
+    const taken = binding.tryFileLock(join(directory, name))
+    if (taken !== 0) return void locks.push(taken)
+    throw new EngineError({
+      reason: "locked",
+      message: "another process (or another store in this one) has this directory open; stop it first",
+      path: directory
+    })
+  }
+  const lockMarker = () => {
+    if (locks.length === 1 && canLockMarker(join(directory, markerName))) lock(markerName)
+  }
   /** Undoes the repair of CURRENT, so that a peek or a refused open leaves the directory unchanged. */
   let undoRepair: (() => void) | undefined
   const release = () => {
     try {
       undoRepair?.()
     } finally {
-      if (lock !== 0) binding.fileLockRelease(lock)
-      lock = 0
+      for (const one of locks.splice(0).reverse()) binding.fileLockRelease(one)
     }
   }
   try {
@@ -76,16 +91,8 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
     checkDirectoryMarker(directory, kind)
     makeDirectory(directory)
     ensureFile(join(directory, lockName))
-    // RocksDB's own LOCK is a POSIX lock: it does not exclude a second store of this process, and a copy of the
-    // directory releases it. Our lock belongs to its descriptor (`flock`).
-    lock = binding.tryFileLock(join(directory, lockName))
-    if (lock === 0) {
-      throw new EngineError({
-        reason: "locked",
-        message: "another process (or another store in this one) has this directory open; stop it first",
-        path: directory
-      })
-    }
+    lock(lockName)
+    lockMarker()
     const isComplete = readDirectoryMarker(directory) !== undefined
     if (isComplete) {
       checkParts(directory, folders)
@@ -101,6 +108,7 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
       complete: () => {
         undoRepair = undefined
         if (!isComplete) complete(directory, folders)
+        lockMarker()
       },
       adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK"),
       release

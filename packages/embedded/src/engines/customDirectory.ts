@@ -25,7 +25,7 @@ import {
   writeDirectoryMarker
 } from "@reefkv/engine"
 import { peekOfView } from "@reefkv/engine/internal"
-import { peekSqlite, SqliteRaftLog, sharesOf, takeLock } from "@reefkv/engine-sqlite/internal/embedded"
+import { peekSqlite, SqliteRaftLog, sharesOf, takeMarkedLock } from "@reefkv/engine-sqlite/internal/embedded"
 import { Context, Effect, Layer } from "effect"
 import { asEngineErrors, type CustomFactory, openCustom } from "./customLayer.ts"
 
@@ -65,7 +65,7 @@ const checkStore = (factory: CustomFactory, directory: string): boolean => {
 
 const lock = (directory: string, end: "release" | "abandon") =>
   Effect.acquireRelease(
-    Effect.sync(() => takeLock(join(directory, lockName))),
+    Effect.sync(() => takeMarkedLock(join(directory, lockName), join(directory, "engine"))),
     (held) => Effect.sync(held[end])
   )
 
@@ -83,7 +83,7 @@ const open = Effect.fnUntraced(function* (factory: CustomFactory, files: StoreFi
   const { cacheBytes, directory } = files
   checkStore(factory, directory)
   makeDirectory(directory)
-  yield* lock(directory, "release")
+  const held = yield* lock(directory, "release")
   // Check again under the lock, because another process may have created a store meanwhile.
   const isNew = !checkStore(factory, directory)
   for (const folder of "layer" in factory ? [dataFolder] : [dataFolder, raftFolder])
@@ -94,6 +94,7 @@ const open = Effect.fnUntraced(function* (factory: CustomFactory, files: StoreFi
   if (isNew) {
     syncDirectory(directory)
     writeDirectoryMarker(directory, factory.kind)
+    held.includeNewMarker()
   }
   return opened
 })

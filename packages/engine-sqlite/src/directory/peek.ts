@@ -30,7 +30,8 @@ import { readOps } from "../journal/opsCodec.ts"
 import type { RecordFormat } from "../journal/RecordFormat.ts"
 import { logFormat } from "../log/journalRecords.ts"
 import { writerStatements } from "../worker/writerStatements.ts"
-import { checkDirectory, checkFiles, journalMemTables, journalRecords, keepLogFiles, lockOf } from "./storeDirectory.ts"
+import { checkDirectory, checkFiles, journalMemTables, journalRecords, keepLogFiles } from "./storeDirectory.ts"
+import { lockOf } from "./storeLock.ts"
 
 const rolesOf = { store: [raftRole, dataRole], engine: [dataRole], raftLog: [raftRole] }
 /** Rows have checksums since this version. */
@@ -50,13 +51,13 @@ export const peekSqlite = Effect.fnUntraced(function* (
   const roles: ReadonlyArray<FileRole> = rolesOf[part]
   const paths = roles.map((role) => filePath(directory, role))
   if (!paths.some(existsSync)) return emptyPeek
-  for (const path of paths) {
+  for (const role of roles) {
     yield* holding(
-      () => lockOf(path),
+      () => lockOf(directory, role),
       (lock) => lock.abandon()
     )
     yield* holding(
-      () => keepLogFiles(path),
+      () => keepLogFiles(filePath(directory, role)),
       (putBack) => putBack()
     )
   }

@@ -23,10 +23,11 @@ import {
   raftRole
 } from "../info/storeFile.ts"
 import { hasJournal, type JournalMemTable, readJournal } from "../journal/Journal.ts"
-import { type LockFile, takeLock } from "../lock/lockFile.ts"
+import type { MarkedLock } from "../lock/lockFile.ts"
 import type { JournalRecord } from "../log/journalRecords.ts"
 import { hasLogJournal, readLogJournal } from "../log/LogJournal.ts"
 import { draftPath, removeDraft } from "../worker/Draft.ts"
+import { lockOf } from "./storeLock.ts"
 
 export interface OpenedDirectory {
   /**
@@ -47,16 +48,17 @@ export const checkDirectory = (directory: string): void => {
 
 /** Locks, checks and creates the files of `roles` (one or both). Throws EngineError. */
 export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>): OpenedDirectory => {
-  const locks: Array<LockFile> = []
+  const locks: Array<MarkedLock> = []
   try {
     checkDirectory(directory)
     makeDirectory(directory)
-    for (const role of roles) locks.push(lockOf(filePath(directory, role)))
+    for (const role of roles) locks.push(lockOf(directory, role))
     const { data, missing, raft } = checkUnchanged(directory, roles)
     const memtables = data && roles.includes(dataRole) ? journalMemTables(filePath(directory, dataRole), data) : []
     const records = raft && roles.includes(raftRole) ? journalRecords(filePath(directory, raftRole), raft) : []
     createFiles(directory, missing, data?.pairId ?? raft?.pairId)
     writeDirectoryMarker(directory, kind)
+    for (const lock of locks) lock.includeNewMarker()
     if (roles.includes(dataRole)) dropMisfitDraft(filePath(directory, dataRole))
     const release = () => {
       for (const lock of locks) lock.release()
@@ -81,9 +83,6 @@ const dropMisfitDraft = (path: string): void => {
   }
   removeDraft(path)
 }
-
-/** Takes the lock of the SQLite file at `path`. */
-export const lockOf = (path: string): LockFile => takeLock(path.replace(/\.db$/, ".lock"))
 
 export const journalMemTables = (path: string, { pairId, progress }: FileInfo): ReadonlyArray<JournalMemTable> =>
   readJournal(path, pairId, progress.lastBatch, progress.neededRecord)
@@ -177,7 +176,7 @@ const orphanedJournal = (directory: string, role: FileRole): EngineError =>
 export const addRaftLog = (directory: string): Effect.Effect<void, EngineError> =>
   Effect.try({
     try: () => {
-      const lock = lockOf(filePath(directory, dataRole))
+      const lock = lockOf(directory, dataRole)
       try {
         const path = filePath(directory, raftRole)
         if (!isPresent(path)) createFile(path, raftRole, checkFiles(directory, [dataRole]).data?.pairId)

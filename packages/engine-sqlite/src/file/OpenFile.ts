@@ -15,6 +15,13 @@ const sharedBytes: ByteRange = { start: 0x4000_0002, length: 510 }
 /** The byte of the `-shm` file whose shared lock says that the file is in use (`UNIX_SHM_DMS` in SQLite's os_unix.c). */
 const inUseByte: ByteRange = { start: 128, length: 1 }
 
+/** True if a store or another program has the file open. False on a system that has no descriptor locks. */
+export const hasConnections = (path: string): boolean => {
+  const lock = lockDescriptor(path, "exclusive", sharedBytes)
+  if (typeof lock === "object") lock.release()
+  return lock === "held"
+}
+
 const hasLog = (path: string): boolean => (statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) > 0
 
 export class OpenFile {

@@ -6,5 +6,5 @@
 export { sharesOf } from "../contract/options.ts"
 export { peekSqlite } from "../directory/peek.ts"
 export { checkLogPages } from "../directory/storeDirectory.ts"
-export { takeLock } from "../lock/lockFile.ts"
+export { takeLock, takeMarkedLock } from "../lock/lockFile.ts"
 export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "../store/store.ts"

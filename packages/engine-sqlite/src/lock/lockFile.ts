@@ -9,10 +9,14 @@
  * Where descriptor locks are unavailable, such a transaction serves as the lock. On Windows this is just as safe. On
  * other systems the process loses the transaction's lock if it copies the lock file. On Linux (Node on musl, or without
  * its optional package), `lockOwner.ts` therefore adds a second lock.
+ *
+ * A lock ends with its file's name: after `rm *.lock`, another process would lock a new file. A store therefore also
+ * locks one of its marker files (`takeMarkedLock`). Windows cannot delete a locked file.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
 import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk/internal"
 import { EngineError } from "@reefkv/engine"
+import { canLockMarker } from "@reefkv/engine/internal"
 import Database from "better-sqlite3"
 import { toEngineError } from "../file/sqliteError.ts"
 import { claimLock, isLockClaimed } from "./lockOwner.ts"
@@ -23,7 +27,7 @@ export interface LockFile {
   readonly abandon: () => void
 }
 
-const lockedError = (path: string): EngineError =>
+export const lockedError = (path: string): EngineError =>
   new EngineError({
     reason: "locked",
     message: "another process (or another store in this one) has this directory open; stop it first",
@@ -42,12 +46,7 @@ export const takeLock = (path: string): LockFile => {
     ensureFile(path)
     const lock = lockDescriptor(path, "exclusive")
     if (lock === "held") throw lockedError(path)
-    if (lock !== "unavailable") {
-      releases.push(lock.release)
-      if (!isStillAt(lock, path)) throw lockedError(path)
-      if (typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath))
-        releases[0] = endingWithThread(lock)
-    }
+    if (lock !== "unavailable") releases.push(keep(lock, path))
     // A working descriptor lock makes this transaction fail. If it succeeds, that lock is unavailable or the file
     // system has ignored it, so the transaction must serve as the lock.
     const db = beginExclusive(path)
@@ -65,6 +64,47 @@ export const takeLock = (path: string): LockFile => {
   } catch (cause) {
     release()
     throw toEngineError(cause, "taking the lock", path)
+  }
+}
+
+export interface MarkedLock extends LockFile {
+  /** Locks the marker, if it did not exist when the lock was taken. */
+  readonly includeNewMarker: () => void
+}
+
+/** Like `takeLock`, but also locks the file `marker`. */
+export const takeMarkedLock = (path: string, marker: string): MarkedLock => {
+  const file = takeLock(path)
+  let releaseMarker: (() => void) | undefined
+  const includeNewMarker = () => {
+    if (releaseMarker !== undefined || !canLockMarker(marker)) return
+    const lock = lockDescriptor(marker, "exclusive")
+    if (lock === "held") throw lockedError(path)
+    if (lock !== "unavailable") releaseMarker = keep(lock, marker)
+  }
+  const ending = (end: () => void) => () => {
+    releaseMarker?.()
+    releaseMarker = undefined
+    end()
+  }
+  try {
+    includeNewMarker()
+  } catch (cause) {
+    file.abandon()
+    throw toEngineError(cause, "taking the lock", marker)
+  }
+  return { includeNewMarker, release: ending(file.release), abandon: ending(file.abandon) }
+}
+
+/** Returns the function that releases a lock that was just taken. Releases it and throws if `path` names another file. */
+const keep = (lock: DescriptorLock, path: string): (() => void) => {
+  try {
+    if (!isStillAt(lock, path)) throw lockedError(path)
+    const isBunThread = typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath)
+    return isBunThread ? endingWithThread(lock) : lock.release
+  } catch (cause) {
+    lock.release()
+    throw cause
   }
 }
 

@@ -7,6 +7,7 @@ export { damagedRange, disorderedRows, unreadableRange } from "../damaged.ts"
 export {
   assumeMarker,
   type ConversionMark,
+  canLockMarker,
   conversionProblem,
   explainMark,
   hasJournalMark,
