@@ -71,6 +71,13 @@ export const relyOnPresenceIn = (txn: Transaction, key: Uint8Array): void => {
   if (open.writes.find(key) === undefined) open.recordedReads().readSet.addPresence(key)
 }
 
+/** Like `relyOnPresenceIn`, for a key that the transaction found to be absent. */
+export const relyOnAbsenceIn = (txn: Transaction, key: Uint8Array): void => {
+  const open = txn as OpenTransaction
+  if (!open.isOpen) throw open.endedError()
+  if (open.writes.find(key) === undefined) open.recordedReads().readSet.addKey(key, undefined)
+}
+
 /** Adds a key that was read with the isolation "snapshot" to the read set of a serializable transaction, as `get` would. */
 export const recordReadIn = (txn: Transaction, key: Uint8Array, value: Uint8Array | undefined): void => {
   const open = txn as OpenTransaction
