@@ -69,6 +69,11 @@ export class CallOrder {
     return this.last !== undefined && !this.isInPart
   }
 
+  /** True if the caller is the schema of a collection or of a queue. */
+  get isInSchema(): boolean {
+    return this.callingPart !== undefined
+  }
+
   private get isInPart(): boolean {
     return this.callingPart?.isInLine === false
   }

@@ -335,7 +335,7 @@ export class Attempt<Output> {
     if (outcome.type === "failed") return this.fail(outcome.error)
     if (outcome.type === "handed back") await lease.handBack()
     else if (!this.hasCalledPostpone) await lease.succeed(worker.acknowledge)
-    else if (!(await lease.endPostponed())) await this.fail(errorIn(worker.queue.name, notPostponed, "conflict"))
+    else if (!(await lease.freeSlotIfEnded())) await this.fail(errorIn(worker.queue.name, notPostponed, "conflict"))
   }
 
   private async fail(error: unknown): Promise<void> {

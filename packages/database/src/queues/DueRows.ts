@@ -4,7 +4,7 @@
  * round trip per job.
  */
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { frozenView } from "@reefkv/client/internal"
+import { frozenView, relyOnAbsence } from "@reefkv/client/internal"
 import {
   decodeRow,
   decodeValue,
@@ -107,6 +107,11 @@ export class DueRows {
 
   promotions(from: QueueKey, toMs: number, limit: number): Promise<Array<readonly [QueueKey, Promotion]>> {
     return this.scan(from, promotionAt(toMs), limit, (key, bytes) => [key, valueIn(bytes) as Promotion] as const)
+  }
+
+  /** Makes the transaction commit only while the queue is not paused. The caller must have found no pause row. */
+  relyOnNoPause(): void {
+    relyOnAbsence(this.txn, this.storedKey(queueKeys.paused()))
   }
 
   /** Deletes a row. A queue has no indexes and no expiry, so there are no other entries to delete. */

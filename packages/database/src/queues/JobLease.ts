@@ -6,9 +6,14 @@
  * A handler that blocks the event loop for longer than the lease may lose its message to another process. Its success
  * still counts, and deletes the message wherever it is by then. Otherwise the processes would keep taking the message
  * from each other until it is a dead letter. `Attempt` decides whether the handler's return is a success.
+ *
+ * Invariant: the slot is freed only by a transaction in which the job does not have its message, or gives it up. A
+ * leased message holds its group back only through the slot, so `keepOrder` depends on this. If the outcome cannot be
+ * stored, the slot expires, and never before the message's lease. The cost is one more read for a hung handler.
  */
 
 import type { ByteStore } from "@reefkv/client/facade"
+import { aheadOfOthers } from "@reefkv/client/internal"
 import {
   hasLane,
   later,
@@ -24,14 +29,22 @@ import { hasTimeLeft, Renewals } from "../background/Renewals.ts"
 import { makeSequence } from "../background/sequence.ts"
 import { errorIn, type KvError } from "../errors/errors.ts"
 import type { Clock } from "../time/Clock.ts"
+import { alone, inLine } from "./callOrder.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
+import { DueRows } from "./DueRows.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { holderOf, QueueRows, type Stored, slotOf, without } from "./QueueRows.ts"
-import { callsOf, type Messages, type QueueTransaction, type Transact } from "./queue.ts"
+import { callsOf, innerTransaction, type Messages, type QueueTransaction, type Transact } from "./queue.ts"
 import { retryMsMax } from "./retries.ts"
 
 /** How many of the message's most recent keys are remembered and searched. */
 const keysMax = 8
+
+/**
+ * The fraction of a lease for which a finished job waits for the next take to delete its message. The lease is no longer
+ * renewed by then, and the take can be waiting for admission behind a burst of transactions.
+ */
+const acknowledgeShare = 1 / 3
 
 export interface Taken {
   readonly key: QueueKey
@@ -56,6 +69,15 @@ export interface Holder {
  * not under its key, or if the take has failed.
  */
 export type Acknowledge = (stored: Stored) => Promise<boolean>
+
+interface Renewal {
+  readonly hasMessage: boolean
+  readonly hasSlot: boolean
+  /** True if the job has lost its message, rather than given it up with `done` or `postpone`. */
+  readonly isLost: boolean
+  /** Read only if the job has not begun. */
+  readonly isPaused: boolean
+}
 
 /**
  * Returns the message without its slot number, so that `QueueRows` does not touch the slot when it writes or deletes
@@ -123,8 +145,8 @@ export class JobLease {
         const timeoutMs = lease.begin()
         const attempt = this.renew({ timeoutMs })
         if ((await lease.isOverdue(attempt, timeoutMs)) && !signal.aborted) lose()
-        const { hasMessage, hasSlot } = await attempt
-        if ((!hasMessage && !this.isDone) || (!hasSlot && this.slot !== undefined)) lose()
+        const { hasMessage, hasSlot, isLost } = await attempt
+        if (isLost || (!hasSlot && this.slot !== undefined)) lose()
         if (!hasMessage && !hasSlot) return
         lease.renewed()
       } catch (error) {
@@ -143,7 +165,7 @@ export class JobLease {
     this.isHung = true
     await this.renewUntil(AbortSignal.any([returned, closed]))
     this.isHung = !returned.aborted
-    if (returned.aborted) await this.end(async () => true)
+    if (returned.aborted) await this.freeSlotIfEnded()
   }
 
   /** False if the lease has ended or is about to end. The message may then be cancelled, or run in another process. */
@@ -151,10 +173,13 @@ export class JobLease {
     return hasTimeLeft(this.holder.clock, this.holder.leaseMs, this.endMs)
   }
 
-  /** Renews the lease. Returns whether its job may begin. */
+  /**
+   * Renews the lease. Returns whether its job may begin. It may not in a paused queue, whose status may already have
+   * shown the lease as ended.
+   */
   async confirm(): Promise<boolean> {
-    const { hasMessage, hasSlot } = await this.renew()
-    return hasMessage && (hasSlot || this.slot === undefined) && this.hasTimeLeft
+    const { hasMessage, hasSlot, isPaused } = await this.renew({ isBeforeStart: true })
+    return hasMessage && !isPaused && (hasSlot || this.slot === undefined) && this.hasTimeLeft
   }
 
   /**
@@ -177,8 +202,7 @@ export class JobLease {
   async done(tx: Pick<QueueTransaction, "in">): Promise<void> {
     this.isDone = true
     const { messages } = this.holder
-    const rows = this.rowsIn(tx)
-    if ((await this.finishOwn(rows)) || (await this.finishAnywhere(rows))) return
+    if (await this.changeIn(tx, async (rows) => (await this.finishOwn(rows)) || this.finishAnywhere(rows))) return
     throw errorIn(messages.name, "another consumer has taken the message", "conflict")
   }
 
@@ -189,7 +213,7 @@ export class JobLease {
   async postpone({ atMs, delayMs }: Due, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
     this.isDone = true
     this.isPostponed = true
-    const { messages, transaction } = this.holder
+    const { messages } = this.holder
     const putBack = async (rows: QueueRows): Promise<void> => {
       const own = await this.findOwn(rows)
       if (own === undefined) throw errorIn(messages.name, "the job no longer has its message", "conflict")
@@ -207,11 +231,14 @@ export class JobLease {
       await rows.put([[key, message]])
       if (date !== undefined) await noteDate(rows, key, date)
     }
-    if (tx !== undefined) return putBack(this.rowsIn(tx))
-    return this.inOrder(() => transaction((own) => putBack(new QueueRows(own, messages))))
+    return tx === undefined ? this.transact(putBack) : this.changeIn(tx, putBack)
   }
 
-  private rowsIn(tx: Pick<QueueTransaction, "in"> & Partial<QueueTransaction>): QueueRows {
+  /** Runs `change` in a transaction of the program, in order with the other queue calls of that transaction. */
+  private changeIn<A>(
+    tx: Pick<QueueTransaction, "in"> & Partial<QueueTransaction>,
+    change: (rows: QueueRows) => Promise<A>
+  ): Promise<A> {
     const { clock, leaseMs, messages } = this.holder
     const { endMs, message } = this.taken
     // Estimate the database's time as the timestamp of the take plus the time elapsed since, because the program's `tx`
@@ -224,21 +251,32 @@ export class JobLease {
       return begun > counted ? begun : counted
     }
     const rows = new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)
-    callsOf(rows.messages)?.onWrite(messages.name)
-    return rows
+    const calls = callsOf(rows.messages)
+    if (calls === undefined) return change(rows)
+    calls.onWrite(messages.name)
+    return inLine(calls, () => alone(calls, () => change(rows)))
   }
 
   async succeed(acknowledge: Acknowledge): Promise<void> {
-    if (!this.isDone && (await acknowledge([this.key, this.message]))) return
+    if (!this.isDone && (await this.deleteSoon(acknowledge))) return
     // Do not search the queue after `done`. The message is then nearly always gone, and the search would read all
     // waiting messages.
     await this.end(async (rows) => (await this.finishOwn(rows)) || this.isDone || this.finishAnywhere(rows))
   }
 
-  /** Ends a job whose `postpone` has committed. Returns false, and changes nothing, if the job still has its message. */
-  endPostponed(): Promise<boolean> {
-    return this.holder.transaction(async (tx) => {
-      const rows = new QueueRows(tx, this.holder.messages)
+  /** Deletes the message with the next take, or in a separate transaction if that take is slow. */
+  private async deleteSoon(acknowledge: Acknowledge): Promise<boolean> {
+    const { clock, leaseMs } = this.holder
+    const answered = new AbortController()
+    const deleting = acknowledge([this.key, this.message])
+    void deleting.then(() => answered.abort(null))
+    await clock.pause(leaseMs * acknowledgeShare, answered.signal)
+    return (!answered.signal.aborted && (await this.end((rows) => this.finishOwn(rows)))) || deleting
+  }
+
+  /** Frees the slot of a job that has given up its message. Returns false, and changes nothing, if it still has it. */
+  freeSlotIfEnded(): Promise<boolean> {
+    return this.transact(async (rows) => {
       if ((await this.findOwn(rows)) !== undefined) return false
       if (this.slot !== undefined) await rows.freeSlot(...this.slot)
       return true
@@ -271,26 +309,45 @@ export class JobLease {
   }
 
   /** Renews the leases on the message and on the slot, as far as the job still holds them. */
-  private renew(options: { timeoutMs?: number } = {}): Promise<{ hasMessage: boolean; hasSlot: boolean }> {
+  private renew({ isBeforeStart, ...options }: { isBeforeStart?: true; timeoutMs?: number }): Promise<Renewal> {
+    const { clock, leaseMs, messages, transaction } = this.holder
+    const body = async (tx: QueueTransaction): Promise<Renewal & { readonly key: QueueKey }> => {
+      const rows = new QueueRows(tx, messages)
+      const endMs = (await rows.nowMs()) + leaseMs
+      const own = this.isHung ? undefined : await this.findOwn(rows)
+      const hasMessage = await this.deleteAt(rows, own)
+      const hasSlot = await this.renewSlot(rows, endMs)
+      if (own === undefined) {
+        return { hasMessage, hasSlot, isLost: await this.hasLostMessage(rows), isPaused: false, key: this.key }
+      }
+      const isPaused = isBeforeStart === true && (await rows.messages.get(...queueKeys.paused())) !== undefined
+      if (isBeforeStart && !isPaused) new DueRows(innerTransaction(tx, this.holder), messages).relyOnNoPause()
+      const next = queueKeys.waiting(endMs, this.serial)
+      // Keep the key that has the message among the newest, however many attempts fail to commit.
+      this.keys = [...new Set([next, own, ...this.keys])].slice(0, keysMax)
+      this.message = { ...this.message, hasPlace: true, lease: { ...this.message.lease, endMs } }
+      await rows.put([[next, hasSlot ? this.message : withoutSlot(this.message)]])
+      return { hasMessage, hasSlot, isLost: false, isPaused, key: next }
+    }
     return this.inOrder(async () => {
-      const { clock, leaseMs, messages, transaction } = this.holder
       const startMs = clock.nowMs()
-      const { key, ...held } = await transaction(async (tx) => {
-        const rows = new QueueRows(tx, messages)
-        const endMs = (await rows.nowMs()) + leaseMs
-        const hasMessage = !this.isHung && (await this.deleteAt(rows, await this.findOwn(rows)))
-        const hasSlot = await this.renewSlot(rows, endMs)
-        if (!hasMessage) return { hasMessage, hasSlot, key: this.key }
-        const next = queueKeys.waiting(endMs, this.serial)
-        this.keys = [next, ...this.keys].slice(0, keysMax)
-        this.message = { ...this.message, hasPlace: true, lease: { ...this.message.lease, endMs } }
-        await rows.put([[next, hasSlot ? this.message : withoutSlot(this.message)]])
-        return { hasMessage, hasSlot, key: next }
-      }, options)
+      const { key, ...held } = await transaction(body, options)
       this.key = key
       this.endMs = startMs + leaseMs
       return held
     })
+  }
+
+  /**
+   * Explains a message that is not under the job's keys. The program may have rolled back its `done` or `postpone`, so
+   * the message counts as lost if it still exists in a state that neither call leaves.
+   */
+  private async hasLostMessage(rows: QueueRows): Promise<boolean> {
+    if (!this.isDone) return true
+    const found = (await rows.find(this.serial))?.[1] ?? (await rows.messages.get(...queueKeys.dead(this.serial)))
+    if (found === undefined || !this.isPostponed) return found !== undefined
+    const { interrupted = 0, lease } = this.message
+    return found.lease?.taken === lease.taken || (found.interrupted ?? 0) > interrupted
   }
 
   /**
@@ -307,14 +364,17 @@ export class JobLease {
 
   /** Stores the outcome of the attempt. The same transaction frees the slot, unless the handler still runs. */
   private end(write: (rows: QueueRows) => Promise<boolean>): Promise<boolean> {
-    const { leaseMs, messages, transaction } = this.holder
-    const body = async (tx: QueueTransaction): Promise<boolean> => {
-      const rows = new QueueRows(tx, messages)
-      if (this.isHung) await this.renewSlot(rows, (await rows.nowMs()) + leaseMs)
+    return this.transact(async (rows) => {
+      if (this.isHung) await this.renewSlot(rows, (await rows.nowMs()) + this.holder.leaseMs)
       else if (this.slot !== undefined) await rows.freeSlot(...this.slot)
       return write(rows)
-    }
-    return this.inOrder(() => transaction(body))
+    })
+  }
+
+  /** Runs a transaction that ends the lease. It skips admission like a renewal, because no renewal runs beside it. */
+  private transact<A>(body: (rows: QueueRows) => Promise<A>): Promise<A> {
+    const { messages, transaction } = this.holder
+    return this.inOrder(() => aheadOfOthers(() => transaction((tx) => body(new QueueRows(tx, messages)))))
   }
 
   /** Deletes the message, and lets `write` replace it. Returns false if another consumer has taken it. */
@@ -359,7 +419,7 @@ export class JobLease {
   }
 
   private async finishAnywhere(rows: QueueRows): Promise<boolean> {
-    if ((await rows.deleteDead(this.serial)) !== undefined) return true
+    if (await rows.finishDead(this.serial)) return true
     const found = (await rows.find(this.serial)) ?? (await this.search(rows))
     if (found === undefined) return false
     await rows.messages.delete(...found[0])

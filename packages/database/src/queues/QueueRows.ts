@@ -63,6 +63,11 @@ export const firstNumber = 1_000_000_000
 const earliestSentMs = Date.UTC(1971, 0)
 const numbersIn1970 = 100_000_000
 
+/** The first message number that a consumer gives to a message which joins its lane. */
+const firstJoinedNumber = 2 ** 52
+
+export const isRenumbered = ([, number]: Serial): boolean => number >= firstJoinedNumber
+
 /** Parses a generated id into its serial. Returns undefined if the id was not generated. */
 export const serialIn = (id: string): Serial | undefined => {
   const [, sent, number] = /^([1-9]\d{0,19})-(0|[1-9]\d{0,14})$/.exec(id) ?? []
@@ -257,7 +262,7 @@ export class QueueRows {
     const [timestamp, due] = [await this.timestamp(), later(0n, dueMs)]
     if (this.onRewind === undefined) return [timestamp, 2 ** 51 + this.joined++]
     const order = ((timestamp - due) << 12n) + BigInt(this.joined++)
-    return [due + (order >> 52n), 2 ** 52 + Number(BigInt.asUintN(52, order))]
+    return [due + (order >> 52n), firstJoinedNumber + Number(BigInt.asUintN(52, order))]
   }
 
   private async link(all: ReadonlyArray<Stored>): Promise<void> {
@@ -365,6 +370,22 @@ export class QueueRows {
     return letter
   }
 
+  /** Deletes a dead letter whose job has succeeded after all. Returns false if there is no such dead letter. */
+  async finishDead(serial: Serial): Promise<boolean> {
+    const letter = await this.deleteDead(serial)
+    if (letter === undefined) return false
+    const { id, keepMs } = letter
+    // The dead letter has freed its id, so a later message may have it by now.
+    if (id !== undefined && keepMs !== undefined && !(await this.isInUse(id))) await this.keepId(id, { serial }, keepMs)
+    return true
+  }
+
+  private async keepId(id: string, claim: IdClaim, keepMs: number): Promise<void> {
+    const untilMs = await this.msAfter(keepMs)
+    await this.claims.put(queueKeys.id(id), { ...claim, keepMs, untilMs })
+    await this.names.put(queueKeys.kept(untilMs, claim.serial), id)
+  }
+
   /**
    * Deletes the helper rows of deleted messages. If a message is done and has `keepId`, its id stays claimed for that
    * time.
@@ -380,13 +401,8 @@ export class QueueRows {
       // Leave a claim that belongs to another message. An older release can resend a dead letter while a later message
       // has the same id.
       if (claim === undefined || !isSame(claim.serial, serial)) continue
-      if (end === "dropped" || claim.keepMs === undefined) {
-        deleted.push(queueKeys.id(id))
-        continue
-      }
-      const untilMs = await this.msAfter(claim.keepMs)
-      await this.claims.put(queueKeys.id(id), { ...claim, untilMs })
-      await this.names.put(queueKeys.kept(untilMs, serial), id)
+      if (end === "dropped" || claim.keepMs === undefined) deleted.push(queueKeys.id(id))
+      else await this.keepId(id, claim, claim.keepMs)
     }
     if (deleted.length > 0) await this.messages.deleteMany(deleted)
   }

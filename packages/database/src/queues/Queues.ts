@@ -3,11 +3,11 @@
  * the database closes.
  */
 import type { WriteQueue } from "@reefkv/client/internal"
-import { makeSequence, type Sequence } from "../background/sequence.ts"
 import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { Alarm } from "../time/Alarm.ts"
 import { windDownMs } from "./Attempt.ts"
 import { makeBacklog } from "./backlog.ts"
+import { inLine } from "./callOrder.ts"
 import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages } from "./counts.ts"
 import { makeDeadLetters } from "./deadLetters.ts"
@@ -45,7 +45,6 @@ export class Queues {
   private readonly consumers = new Set<Promise<void>>()
   /** The background timers of each queue, by the queue's name. */
   private readonly timers = new Map<string, Timers>()
-  private readonly sequences = new WeakMap<QueueTransaction, Sequence>()
   private readonly writes: WriteQueue
 
   constructor(host: Omit<QueueHost, "restoreGate">, writes: WriteQueue) {
@@ -112,12 +111,7 @@ export class Queues {
         intendWrite()
         return body(tx)
       },
-      inOrder: (id, call) => {
-        if (id === undefined) return calls.track(call)
-        const inOrder = this.sequences.get(tx) ?? makeSequence()
-        this.sequences.set(tx, inOrder)
-        return calls.track(() => inOrder(call))
-      }
+      inOrder: (id, call) => (id === undefined ? calls.track(call) : inLine(calls, call))
     })
   }
 

@@ -60,17 +60,14 @@ import { crashesOfSuspect } from "./PoisonMessages.ts"
 import { Promoter, type PromoterOptions } from "./Promoter.ts"
 import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
+import { Rivals } from "./Rivals.ts"
 
 /**
  * The most messages that one take leases, and also the most that it deletes. With names of usual length, the
  * transaction is then small enough for a one-phase commit.
  */
 export const messagesAtOnce = 32
-/** The most messages that a consumer skips after a conflict, to get out of the way of other consumers. */
-const jumpMax = 768
 const pageRowsMax = 320
-/** The count of conflicts starts again if two conflicts are further apart than this. */
-const crowdedMs = 5_000
 /**
  * How soon a consumer checks a message again whose lease has ended while a job of this database is still processing it.
  */
@@ -150,11 +147,11 @@ export class Taker {
   private last = { isFull: false, isCut: false, isIdle: false }
   private takenMs = Number.NEGATIVE_INFINITY
   private promotionsAtMs = 0
-  private conflicts = 0
-  private conflictMs = Number.NEGATIVE_INFINITY
+  private readonly rivals: Rivals
 
   constructor(options: TakerOptions) {
     this.options = options
+    this.rivals = new Rivals(options.leaseMs)
     this.promoter = new Promoter(options)
     this.promotions = new Promotions(this.heads, this.promoter, options.processed)
     this.endedLeases = new EndedLeases(options, (key) => options.processed.has(generatedId(serialOf(key))))
@@ -174,7 +171,10 @@ export class Taker {
     let runs = 0
     const { afterCommit, batch } = await store.transaction(async (txn) => {
       const run = await this.begin(txn, free, finished)
-      return { batch: await this.finishAndTake(run, free, finished, runs++ > 0), afterCommit: run.afterCommit }
+      const isRerun = runs++ > 0
+      this.rivals.onAttempt(run.timestamp, isRerun)
+      const skip = isRerun ? await this.rivals.jumpAfterConflict(run.rows, free, run.nowMs) : 0
+      return { batch: await this.finishAndTake(run, free, finished, skip), afterCommit: run.afterCommit }
     })
     for (const remember of afterCommit) remember()
     this.promoter.startMoves()
@@ -226,19 +226,14 @@ export class Taker {
     return { rows, due, found, afterCommit: [], timestamp, nowMs, endMs }
   }
 
-  private async finishAndTake(
-    run: Run,
-    free: number,
-    finished: ReadonlyArray<Stored>,
-    isRerun: boolean
-  ): Promise<Batch> {
+  private async finishAndTake(run: Run, free: number, finished: ReadonlyArray<Stored>, skip: number): Promise<Batch> {
     const { heads, promoter, promotions } = this
     const { groupConcurrency, keepOrder, processed, version } = this.options
     const { afterCommit, due, found, nowMs, rows } = run
     const dueEnd = keyAt(nowMs + momentMs)
     const choice = new Dequeue(run, heads, this.size, {
       count: free,
-      skip: isRerun ? this.jumpAfterConflict(free, nowMs) : 0,
+      skip,
       dueEnd,
       version,
       keepOrder,
@@ -306,18 +301,6 @@ export class Taker {
   }
 
   /**
-   * Returns how many messages to skip after a conflict, so that competing consumers spread out, further with each
-   * conflict. The consumer that has won does not skip, so no message is left behind. The first conflict causes no skip,
-   * because it can come from a `cancel`, and a single consumer must keep the order.
-   */
-  private jumpAfterConflict(free: number, nowMs: number): number {
-    this.conflicts = nowMs - this.conflictMs > crowdedMs ? 1 : this.conflicts + 1
-    this.conflictMs = nowMs
-    if (this.conflicts === 1) return 0
-    return Math.ceil((Math.min(jumpMax, free * 4 ** this.conflicts) * (1 + 3 * Math.random())) / 4)
-  }
-
-  /**
    * Returns the numbers of a group's free slots, lowest first. Two consumers that want a group's last slot therefore
    * write the same row, and one of them is retried.
    */
@@ -363,6 +346,7 @@ export class Taker {
       const message = { ...rest, ...(keepOrder && after.group !== undefined && { holdsGroup: keepOrder }), lease }
       taken.push({ key: queueKeys.waiting(lease.endMs, serialOf(key)), message, endMs, dueMs: dueMsOf(key, before) })
     }
+    if (taken.length > 0) due.relyOnNoPause()
     const leased = taken.map(({ key, message }): Stored => [key, message])
     if (taken.some(({ message }) => message.hasPlace || hasLane(message))) await rows.put(leased)
     else for (const one of leased) due.put(one)

@@ -4,6 +4,7 @@ import {
   attemptsOf,
   dueMsOf,
   encodeValue,
+  type Message,
   type MessageState,
   messageId,
   msOf,
@@ -16,12 +17,14 @@ import {
 } from "@reefkv/format/internal"
 import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
 import { afterPart } from "../calls/rowsChanged.ts"
+import type { TableReader } from "../collections/contract/Table.ts"
+import { makeTableReader } from "../collections/tables/makeTableReader.ts"
 import { errorIn } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { after } from "./deadLetters.ts"
 import type { QueueHost } from "./QueueHost.ts"
-import { QueueRows, type Stored, without } from "./QueueRows.ts"
+import { isRenumbered, QueueRows, type Stored, serialIn, without } from "./QueueRows.ts"
 import { checkName, listedValue, type Messages, type Queue } from "./queue.ts"
 import { readPlan } from "./readPlan.ts"
 import { findById, type InOrder, isDate } from "./send.ts"
@@ -159,7 +162,7 @@ const checkPurge = (name: string, options: PurgeOptions): void => {
  * lease renewals do not conflict with them.
  */
 const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions, group?: string): Promise<number> => {
-  const { store, write } = host
+  const { shapes, snapshot, store, write } = host
   const { limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
   const began = await write((tx) => tx.timestamp())
   const beforeMs = Number(sentBefore ?? Number.POSITIVE_INFINITY) + (await clockOffsetOf(store))
@@ -183,17 +186,46 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
     group === undefined
       ? pagesOfState(host, messages, state ?? "waiting", queueMsOf(began))
       : pagesOfGroup(host, messages, group, queueMsOf(began))
+  const atStart = store.snapshot({ timestamp: began })
+  const hold = atStart.hold?.()
   let count = 0
   try {
     for await (const page of pages) {
-      const keys = page.filter((found) => isMeant(...found)).map(([key]) => key)
+      const meant = page.filter((found) => isMeant(...found)).map(([key]) => key)
+      const keys = await committedIn(
+        makeTableReader({ shapes, reader: () => atStart }, messages),
+        meant,
+        snapshot().in(messages)
+      )
       while (keys.length > 0 && count < limit) count += await remove(keys.splice(0, limit - count))
       if (count === limit) break
     }
     return count
   } catch (error) {
     throw count === 0 ? error : afterPart(error, count, `${count} messages were purged before that`)
+  } finally {
+    hold?.release()
   }
+}
+
+type Reader = TableReader<QueueKey, Message, never>
+
+/**
+ * Returns the keys whose messages were already committed in the snapshot `before`. A key alone does not show that,
+ * because it has the time at which the sender's transaction began.
+ */
+const committedIn = async (before: Reader, keys: ReadonlyArray<QueueKey>, now: Reader): Promise<Array<QueueKey>> => {
+  const found = await before.getMany(keys)
+  const hasMoved = async (key: QueueKey): Promise<boolean> => {
+    if ((await before.get(...queueKeys.locator(serialOf(key)))) !== undefined) return true
+    // A delayed message has got a new serial if it has joined its lane since. It is then found by its id.
+    const id = isRenumbered(serialOf(key)) ? (await now.get(...key))?.id : undefined
+    if (id === undefined) return false
+    const first = serialIn(id)
+    return (await before.get(...(first === undefined ? queueKeys.id(id) : queueKeys.locator(first)))) !== undefined
+  }
+  const existed = await Promise.all(keys.map((key, i) => found[i] !== undefined || hasMoved(key)))
+  return keys.filter((_, i) => existed[i])
 }
 
 /** Pages of message keys with their states. Each page comes from a new snapshot, and fits into one transaction. */

@@ -1,4 +1,13 @@
-/** Pauses and resumes a queue, and reports its state. The pause is one row, which consumers read when they take messages. */
+/**
+ * Pauses and resumes a queue, and reports its state. The pause is one row.
+ *
+ * Invariant: a job starts only under a lease that was committed while the row was absent. A take, and the renewal that
+ * confirms a late lease, read the row and have that read validated at their commit timestamp. Such a lease is therefore
+ * older than the pause, so every later status counts it as running until it ends.
+ *
+ * Cost: a ReefKV store validates the read within a one-phase commit, with no further request or write. A take that
+ * spans regions or runs on TiKV commits in two phases, and reads the row again between them.
+ */
 import {
   allSlots,
   generatedId,
@@ -79,8 +88,8 @@ export interface QueueStatus extends QueueCounts {
 /** Pauses a queue for all processes. The pause is stored, so it outlasts restarts. */
 export interface Pausing {
   /**
-   * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules continue to work. Returns
-   * false if the queue was already paused.
+   * Stops all consumers from taking messages. Running jobs finish, and `send` and schedules continue to work. Once
+   * `status` then shows no running job, none starts until `resume`. Returns false if the queue was already paused.
    */
   pause(): Promise<boolean>
   /** Ends a pause. Returns false if the queue was not paused. */

@@ -7,6 +7,7 @@
  *                 └── resend ── ["dead", 0, sent, number] ◀── after the last attempt
  */
 
+import type { KvTransaction } from "@reefkv/client/facade"
 import { checkOptions, checkSurplus } from "@reefkv/client/internal"
 import { copyOf, decodeValue, type Message, noLimits, type QueueKey, shown, valueLimits } from "@reefkv/format/internal"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
@@ -15,6 +16,7 @@ import type { Table } from "../collections/contract/Table.ts"
 import { type Collection, collection, unchecked } from "../collections/definitions/Collection.ts"
 import { type CopySource, copySource } from "../collections/rows/ReadAccess.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
+import type { TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { noteDropped } from "../collections/writes/droppedFieldEvents.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../errors/errors.ts"
 import { attachBases } from "../schemas/bases.ts"
@@ -130,9 +132,13 @@ export const noteDroppedIn = (
 }
 
 /** The transaction behind `tx`, which collects the events that are sent after the commit. */
-export const innerTransaction = (tx: QueueTransaction, queue: Queue<unknown, unknown>): object => {
-  const { access }: CopySource = Reflect.get(tx.in(queue.messages), copySource)()
-  return access.reader()
+export const innerTransaction = (
+  tx: QueueTransaction,
+  { messages }: { readonly messages: Messages }
+): KvTransaction => {
+  const { access }: CopySource = Reflect.get(tx.in(messages), copySource)()
+  // The cast is safe, because the reader of a transaction's table is the transaction.
+  return access.reader() as KvTransaction
 }
 
 /**
@@ -140,8 +146,8 @@ export const innerTransaction = (tx: QueueTransaction, queue: Queue<unknown, unk
  * table.
  */
 export const callsOf = (table: object): CallOrder | undefined => {
-  const source: CopySource | undefined = Reflect.get(table, copySource)?.()
-  return source?.access.calls
+  const source: { readonly access: TransactionAccess } | undefined = Reflect.get(table, copySource)?.()
+  return source?.access.programCalls
 }
 
 /**

@@ -23,6 +23,7 @@ import type { DroppedField } from "../schemas/droppedFields.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { freshIn } from "../schemas/rewritten.ts"
 import { type Duration, millisOf } from "../time/duration.ts"
+import { alone } from "./callOrder.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { rememberGroup } from "./groupNames.ts"
@@ -137,18 +138,23 @@ export const makeWriter = <Input, Output>(
         if (message.group !== undefined && key[1] > sentMs) {
           const lane = laneOf(message)
           rememberGroup(lane, message.group)
-          await rows.groups.addDelayed(lane, key)
+          // A `cancel` reads and then clears the same row. A send with an id is already alone.
+          await alone(id === undefined ? calls : undefined, () => rows.groups.addDelayed(lane, key))
         }
         if (date !== undefined) await noteDate(rows, key, date)
         noteDroppedIn(tx, queue, dropped)
         return id ?? generatedId(serial)
       })
-    return inOrder(id, async () => send({ ...(await storing), attempts: 0, ...fields }), fields.group)
+    const sendChecked = async (): Promise<string> => {
+      const message = { ...(await storing), attempts: 0, ...fields }
+      return alone(id === undefined ? undefined : calls, () => send(message))
+    }
+    return inOrder(id, sendChecked, fields.group)
   },
   cancel: async (id) => {
     checkName(queue.name, "the id", id)
     calls?.onWrite(queue.name)
-    return inOrder(id, () =>
+    const cancel = () =>
       write(async (tx) => {
         const rows = new QueueRows(tx, queue.messages)
         const nowMs = await rows.nowMs()
@@ -159,7 +165,7 @@ export const makeWriter = <Input, Output>(
         }
         return idle.length > 0
       })
-    )
+    return inOrder(id, () => alone(calls, cancel))
   }
 })
 

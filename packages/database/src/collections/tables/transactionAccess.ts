@@ -13,6 +13,8 @@ import type { WriteAccess } from "./makeTable.ts"
 
 export interface TransactionAccess extends WriteAccess {
   readonly calls: CallOrder
+  /** The order of the program's calls. Set only for the rows of a queue, whose `calls` are a separate order. */
+  readonly programCalls?: CallOrder
   /** Makes sure that the transaction is decided on current data, even if it finds nothing to write. */
   readonly intendWrite: () => void
 }
@@ -66,9 +68,14 @@ export const transactionAccess = (
 
 /**
  * Returns the access for the rows of a queue. Their writes are never reported as late, because they are steps of a call
- * such as `send`, which the program has started earlier.
+ * such as `send`, which the program has started earlier. They are ordered only among themselves, because a write of a
+ * collection can be waiting for a schema that calls the queue.
  */
-export const forQueueRows = (access: TransactionAccess): TransactionAccess => ({
-  ...access,
-  inOrder: (_space, _claim, start) => access.calls.run(() => start(permit))
-})
+export const forQueueRows = (txn: KvTransaction, access: TransactionAccess): TransactionAccess => {
+  const own = transactionAccess(access.shapes, txn, access.intendWrite, access.meter, undefined, access.plans)
+  return {
+    ...own,
+    programCalls: access.calls,
+    inOrder: (_space, _claim, start) => access.calls.track(() => own.calls.run(() => start(permit)))
+  }
+}

@@ -1,0 +1,296 @@
+/** Orders and promises that hold although another call, or a fault, comes between the steps of a consumer. */
+import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+import { z } from "zod"
+import { collection, type DatabaseTransaction, KvError, queue } from "../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { none, work } from "./jobWorld.ts"
+
+let world: VirtualStore
+beforeEach(async () => {
+  world = await virtualStore()
+})
+afterEach(() => world.close())
+
+const pause = (ms: number) => world.clock.pause(ms)
+const timedOut = () => new KvError({ reason: "deadline", message: "timed out" })
+const sendAll = async (count: number) => {
+  const values = Array.from({ length: count }, (_, i) => `${i}`)
+  await world.process().transaction((tx) => Promise.all(values.map((id) => tx.in(work).send(id, { id }))))
+  await pause(1_000)
+  return values
+}
+
+/** A process that calls `beforeCommit` and `afterCommit` with the result of each transaction's function. */
+const stepping = ({ afterCommit = (_) => {}, beforeCommit = (_) => {} }) => {
+  const transaction = async (body, options) => {
+    const withStep = async (txn) => {
+      const result = await body(txn)
+      await beforeCommit(result)
+      return result
+    }
+    const result = await world.store.transaction(withStep, options)
+    await afterCommit(result)
+    return result
+  }
+  return world.process({}, { transaction })
+}
+const takenIn = (result): Array<string> => result?.batch?.taken.map(({ message }) => message.value) ?? []
+
+/** A process whose transactions fail while `isDown` is set. */
+const unreliable = () => {
+  const link = { isDown: false }
+  const transaction = (body, options) =>
+    link.isDown ? Promise.reject(timedOut()) : world.store.transaction(body, options)
+  return { link, db: world.process({}, { transaction }) }
+}
+
+test("a single consumer keeps the order although cancels make its takes conflict", async () => {
+  const values = await sendAll(40)
+  const cancelled = ["3", "4", "9", "20"]
+  const web = world.process().in(work)
+  const ran: Array<string> = []
+  const beforeCommit = (result) => Promise.all(takenIn(result).map((id) => cancelled.includes(id) && web.cancel(id)))
+  stepping({ beforeCommit })
+    .in(work)
+    .consume(({ value }) => void ran.push(value))
+  await pause(20_000)
+  expect(ran).toEqual(values.filter((value) => !cancelled.includes(value)))
+})
+
+test.each(["30s", "5s", "2m"])("a consumer gets out of the way of a rival with a lease of %s", async (lease) => {
+  using _ = spyOn(Math, "random").mockReturnValue(0.5)
+  await sendAll(400)
+  const ran = { fast: 0, slow: 0 }
+  stepping({ beforeCommit: () => pause(2) })
+    .in(work)
+    .consume(() => void ran.fast++, { lease })
+  stepping({ beforeCommit: () => pause(5) })
+    .in(work)
+    .consume(() => void ran.slow++)
+  await pause(20_000)
+  // Without a jump, the slow consumer loses each race for the first message.
+  expect(ran.slow).toBeGreaterThan(40)
+  expect(ran.fast + ran.slow).toBe(400)
+})
+
+test.each([
+  ["between the reads and the commit of a take", "beforeCommit", 2_000],
+  ["after a take whose reply arrives when its leases have ended", "afterCommit", 40_000]
+])("no job starts if the queue is paused %s", async (_, step, stallMs) => {
+  await sendAll(3)
+  const stalled = Promise.withResolvers<void>()
+  let stalls = 0
+  const stall = (result) => {
+    if (takenIn(result).length === 0 || stalls++ > 0) return
+    stalled.resolve()
+    return pause(stallMs)
+  }
+  const ran: Array<string> = []
+  stepping({ [step]: stall })
+    .in(work)
+    .consume(({ attempt, value }) => void ran.push(`${value} ${attempt}`), { concurrency: 3 })
+  await stalled.promise
+  const operator = world.process().in(work)
+  await operator.pause()
+  await pause(stallMs - 1_000)
+  expect(await operator.counts()).toEqual({ ...none, waiting: 3 })
+  await pause(10_000)
+  expect(ran).toEqual([])
+  await operator.resume()
+  await pause(10_000)
+  expect(ran).toEqual(["0 1", "1 1", "2 1"])
+})
+
+test("no job starts if the queue is paused during the renewal that confirms a late lease", async () => {
+  await sendAll(1)
+  const operator = world.process().in(work)
+  const seen: Array<unknown> = []
+  stepping({
+    afterCommit: (result) => takenIn(result).length > 0 && pause(40_000),
+    beforeCommit: async (result) => {
+      if (result?.hasMessage && (await operator.pause())) seen.push(await operator.counts())
+    }
+  })
+    .in(work)
+    .consume(() => void seen.push("started"))
+  await pause(60_000)
+  expect(seen).toEqual([{ ...none, waiting: 1 }])
+})
+
+test.each([
+  ["timeout", { timeout: "1s" }],
+  ["stop", { stopTimeout: "0ms" }]
+])("with keepOrder, a message is not overtaken if its %s cannot be stored", async (end, options) => {
+  const { db, link } = unreliable()
+  for (const value of ["A", "B", "C"]) await db.in(work).send(value, { group: "g" })
+  const ran: Array<string> = []
+  const handle = async ({ attempt, value }) => {
+    if (value !== "A" || attempt > 1) return void ran.push(value)
+    link.isDown = true
+    if (end === "stop") void consumer.stop()
+    await pause(5_000)
+    link.isDown = false
+  }
+  const consumer = db.in(work).consume(handle, { ...options, keepOrder: true })
+  await pause(500)
+  world.process().in(work).consume(handle, { keepOrder: true })
+  await pause(120_000)
+  expect(ran).toEqual(["A", "B", "C"])
+})
+
+test("a job keeps its message after a renewal without a reply and many that fail", async () => {
+  await sendAll(1)
+  let [renewals, conflicts] = [0, 0]
+  const passed = { timestamp: 1n, renew: async () => 1n }
+  const transaction = async (body, options) => {
+    const withConflicts = async (txn) => {
+      const result = await body(txn)
+      if (result?.hasMessage && renewals === 1 && conflicts++ < 9) txn.limitCommit(passed)
+      return result
+    }
+    const result = await world.store.transaction(withConflicts, { ...options, attempts: 20 })
+    if (result?.hasMessage && renewals++ === 0) throw new KvError({ reason: "undetermined", message: "no reply" })
+    return result
+  }
+  const seen: Array<boolean> = []
+  const jobs = world.process({}, { transaction }).in(work)
+  jobs.consume(({ signal }) => pause(60_000).then(() => seen.push(signal.aborted)))
+  await pause(100_000)
+  expect([conflicts > 9, seen]).toEqual([true, [false]])
+})
+
+test.each([
+  ["returns", () => {}, none],
+  ["throws", () => Promise.reject(new Error("failed")), { ...none, delayed: 1 }],
+  ["postpones", (job) => job.postpone("1h"), { ...none, delayed: 1 }]
+])("the outcome of a job that %s does not wait behind a burst until its lease ends", async (_, end, counts) => {
+  await sendAll(1)
+  const db = world.process()
+  const burst = Promise.withResolvers<void>()
+  const handle = (job) => {
+    // The admission of a process lets thousands of transactions wait while these are open.
+    calls = Promise.all(Array.from({ length: 2_400 }, () => db.raw.transaction(() => burst.promise)))
+    return end(job)
+  }
+  let calls: Promise<unknown> | undefined
+  db.in(work).consume(handle, { lease: "600ms", retry: "1h" })
+  await pause(700)
+  const found = await db.in(work).counts()
+  burst.resolve()
+  await calls
+  expect(found).toEqual(counts)
+})
+
+test.each([
+  ["done", true],
+  ["postpone", true],
+  ["done", false],
+  ["postpone", false]
+])(
+  "after %s, rolled back: %p, the signal tells whether another consumer has the message",
+  async (call, isRolledBack) => {
+    await sendAll(1)
+    const rollBack = new Error("rolled back")
+    // The renewal starts late, as after a blocked event loop, so the lease does not count as lost for being overdue.
+    const lateClock = { ...world.clock, pause: (ms, signal) => world.clock.pause(ms === 1_000 ? 5_000 : ms, signal) }
+    const db = world.process({ clock: lateClock })
+    let signal: AbortSignal | undefined
+    const handle = async (job) => {
+      signal = job.signal
+      const body = async (tx) => {
+        await (call === "done" ? job.done(tx) : job.postpone("1s", tx))
+        if (isRolledBack) throw rollBack
+      }
+      await db.transaction(body).catch((error) => expect(error).toBe(rollBack))
+      await pause(20_000)
+    }
+    db.in(work).consume(handle, { lease: "3s" })
+    await pause(100)
+    const other = world.process().in(work)
+    other.consume(() => pause(20_000))
+    await pause(8_000)
+    expect(signal?.aborted).toBe(isRolledBack)
+  }
+)
+
+test("a late success reserves the id of a message that has become a dead letter", async () => {
+  const { db, link } = unreliable()
+  await db.in(work).send("first", { id: "hook", keepId: "1d" })
+  const handle = async () => {
+    link.isDown = true
+    await pause(10_000)
+    link.isDown = false
+  }
+  const consumer = db.in(work).consume(handle, { lease: "1s" })
+  await pause(100)
+  const other = world.process().in(work)
+  const failing = other.consume(() => Promise.reject(new Error("failed")), { attempts: 1 })
+  await pause(8_000)
+  expect(await other.counts()).toEqual({ ...none, dead: 1 })
+  await Promise.all([consumer.stop(), failing.stop()])
+  await other.send("duplicate", { id: "hook" })
+  expect(await other.counts()).toEqual(none)
+})
+
+test.each([
+  ["purge", (jobs) => jobs.purge()],
+  ["purgeGroup", (jobs) => jobs.purgeGroup("g")]
+])("%s keeps a message that an older transaction sends after it began", async (_, purge) => {
+  const web = world.process()
+  await web.in(work).send("before", { group: "g" })
+  const began = Promise.withResolvers<void>()
+  const sending = web.transaction(async (tx) => {
+    await tx.timestamp()
+    await began.promise
+    await tx.in(work).send("after", { group: "g" })
+  })
+  await pause(10)
+  const afterCommit = (result) => {
+    if (typeof result !== "bigint") return
+    began.resolve()
+    return sending
+  }
+  expect(await purge(stepping({ afterCommit }).in(work))).toBe(1)
+  expect((await Array.fromAsync(web.in(work).waiting())).map(({ value }) => value)).toEqual(["after"])
+})
+
+test("purge deletes the due messages that a consumer moves into their lanes meanwhile", async () => {
+  const jobs = world.process().in(work)
+  await jobs.send("runs", { priority: 9 })
+  for (const options of [{ group: "g" }, { group: "g", id: "named" }, { priority: 1 }]) {
+    await jobs.send("moves", { ...options, delay: "1s" })
+  }
+  await pause(2_000)
+  const afterCommit = (result) => {
+    if (typeof result !== "bigint") return
+    jobs.consume(() => pause(5_000))
+    return pause(1_000)
+  }
+  expect(await stepping({ afterCommit }).in(work).purge()).toBe(3)
+})
+
+test("schemas can send messages while other queue calls of the transaction are open", async () => {
+  const db = world.process()
+  let tx: DatabaseTransaction
+  const sending = (id: string) =>
+    z.string().refine(async () => {
+      await tx.in(rows).get(2)
+      return tx.in(work).send("from a schema", { id, delay: "1h" })
+    })
+  const rows = collection("rows", { key: [Number], value: sending("twice") })
+  const checked = queue("checked", { value: sending("once") })
+  await sendAll(1)
+  const handle = (job) =>
+    db.transaction((given) => {
+      tx = given
+      return Promise.all([
+        job.done(tx),
+        tx.in(work).send("from the program", { id: "twice", delay: "1h" }),
+        tx.in(rows).put(1, "row"),
+        tx.in(checked).send("message", { id: "outer" })
+      ])
+    })
+  db.in(work).consume(handle)
+  await pause(1_000)
+  expect(await db.in(work).counts()).toEqual({ ...none, delayed: 2 })
+})
