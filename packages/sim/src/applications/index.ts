@@ -7,6 +7,7 @@ import { rows } from "./collections/rows.ts"
 import { counters } from "./counters.ts"
 import { hotRows } from "./hotRows.ts"
 import { jobGroups } from "./jobGroups.ts"
+import { jobOrder } from "./jobOrder.ts"
 import { live } from "./live.ts"
 import { locks } from "./locks.ts"
 import { queues } from "./queues/index.ts"
@@ -27,7 +28,8 @@ const plainApplications: ReadonlyArray<Application> = [
   locks,
   counters,
   hotRows,
-  references
+  references,
+  jobOrder
 ]
 
 const late = (application: Application): Application => ({

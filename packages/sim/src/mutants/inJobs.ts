@@ -97,6 +97,25 @@ export const inJobs: MutantsByName = {
     in: "Attempt.call",
     from: "this.hasCalledPostpone = true"
   },
+  "jump-without-rival": {
+    what: "a single consumer skips messages after conflicts with cancels",
+    workload: "job-order",
+    in: "Rivals.jumpAfterConflict",
+    from: "|| !(await this.findsRival(rows, nowMs))"
+  },
+  "slot-freed-before-outcome": {
+    what: "a handler that has timed out frees its slot, although its failure could not be stored",
+    workload: "job-order",
+    in: "JobLease.keepSlotUntil",
+    from: "this.freeSlotIfEnded()",
+    to: "this.end(async () => true)"
+  },
+  "take-commits-after-pause": {
+    what: "a take that has read the queue before a pause commits after it",
+    workload: "job-order",
+    in: "Taker.lease",
+    from: "if (taken.length > 0) due.relyOnNoPause()"
+  },
   "own-id-dropped": {
     what: "the message that a job sends with its own id is dropped as a duplicate",
     workload: "tenants",

@@ -14,6 +14,7 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
   ["tenants", [2, 3, 4, 5, 6], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["job-groups", [1], ["ordersChecked", "atHighLimit", "atLowLimit", "rollsBack"]],
+  ["job-order", [2], ["singleOrdersChecked", "keptOrdersChecked", "cancelled", "timesOut", "quietPauses"]],
   ["busy-groups", [1], ["ordersChecked", "busyWaitsChecked", "quietWaitsChecked"]],
   ["schedules", [2], ["occurrences", "occurrencesAlone", "occurrencesInSequence", "schedulesStopped"]],
   ["locks", [3, 4], ["leases", "leasesLost", "leasesRenewed"]],
