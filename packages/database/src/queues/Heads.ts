@@ -46,6 +46,17 @@ const [scanPagesMax, scanKeysMax] = [32, 256]
 const lanesMax = 16_384
 const headsMax = 4 * lanesMax
 
+/** The heads as the steps of a take see them. Only `TakeState` changes them. */
+export interface HeadsView
+  extends Readonly<
+      Pick<Heads, "ahead" | "hasLanes" | "hasMetHold" | "headOf" | "isAmongRecent" | "isBacklog" | "next">
+    >,
+    Readonly<Pick<Heads, "sentSince" | "timestamp" | "unscanned">> {
+  readonly nextLanes: ReadonlyMap<number, number>
+  readonly cursors: ReadonlyMap<number, QueueKey>
+  readonly blocked: ReadonlySet<number>
+}
+
 export class Heads {
   /** The next lane of the round robin within each priority. The map's key is the first lane of the priority. */
   readonly nextLanes = new Map<number, number>()

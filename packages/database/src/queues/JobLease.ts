@@ -243,11 +243,11 @@ export class JobLease {
     const { endMs, message } = this.taken
     // Estimate the database's time as the timestamp of the take plus the time elapsed since, because the program's `tx`
     // need not have `timestamp`.
-    const counted = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
+    const counted: bigint = later(message.lease.taken, clock.nowMs() - (endMs - leaseMs))
     const timestamp = async (): Promise<bigint> => {
       // Prefer the transaction's timestamp if it is later, because this process's clock stands still while its machine
       // is suspended.
-      const begun = (await tx.timestamp?.()) ?? counted
+      const begun: bigint = (await tx.timestamp?.()) ?? counted
       return begun > counted ? begun : counted
     }
     const rows = new QueueRows({ in: (definition) => tx.in(definition), timestamp }, messages)

@@ -14,7 +14,6 @@
 import { queueMsOf } from "@reefkv/format/internal"
 import { deferredMs } from "../background/Background.ts"
 import { KvError } from "../errors/errors.ts"
-import type { Heads } from "./Heads.ts"
 import type { Holder } from "./JobLease.ts"
 import { PromotionScanner } from "./PromotionScanner.ts"
 import type { QueueHost } from "./QueueHost.ts"
@@ -113,23 +112,21 @@ export class Promoter {
     pending.lastMs = Math.max(pending.lastMs, dueMs)
   }
 
-  /** Makes the finished moves visible to the consumer. Must be called before each take. */
-  settle(heads: Heads): void {
+  /** Applies the finished moves to the limits, and returns their lanes. */
+  settle(): ReadonlyArray<number> {
     this.added.clear()
-    if (this.changed.size === 0) return
-    for (const lane of this.changed) {
+    const changed = [...this.changed]
+    this.changed.clear()
+    for (const lane of changed) {
       const pending = this.lanes.get(lane)
       if (pending?.isActive === false) this.lanes.delete(lane)
       else if (pending !== undefined) pending.limitMs = pending.fromMs
-      // Activate the lane at its current head. Messages that were moved before the head are found through the lane's
-      // front row.
-      heads.add(heads.headOf(lane))
     }
-    this.changed.clear()
-    if (this.lanes.size === 0) this.scanner.forget()
+    if (changed.length > 0 && this.lanes.size === 0) this.scanner.forget()
+    return changed
   }
 
-  /** Starts the moves of the waiting lanes. Must be called after each take. */
+  /** Starts the moves of the waiting lanes. */
   startMoves(): void {
     const { background, onMoved, stopped } = this.options
     while (this.moves < movesMax && !stopped.aborted) {
@@ -154,8 +151,7 @@ export class Promoter {
   }
 
   /**
-   * Waits briefly for the running moves, unless the database is closing, and then aborts them. Must be called after the
-   * last take.
+   * Waits briefly for the running moves, unless the database is closing, and then aborts them.
    */
   async end(closing: AbortSignal): Promise<void> {
     const idle = new AbortController()

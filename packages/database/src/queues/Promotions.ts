@@ -6,11 +6,10 @@
 import { generatedId, hasLane, laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import { type DueRows, promotionAt } from "./DueRows.ts"
-import type { Heads } from "./Heads.ts"
 import { keyAfter, momentMs } from "./keyOrder.ts"
-import type { Promoter } from "./Promoter.ts"
 import { messageKeyOf, promotionsMax } from "./PromotionScanner.ts"
 import { joinsGroup, type QueueRows, type Stored } from "./QueueRows.ts"
+import type { Progress, TakeState } from "./TakeState.ts"
 
 /** The most promotions that one take reads. */
 const readMax = 4_096
@@ -18,8 +17,7 @@ const readMax = 4_096
 export interface TakeRows {
   readonly rows: QueueRows
   readonly due: DueRows
-  /** Callbacks that update the consumer's state if this attempt of the take commits. */
-  readonly afterCommit: Array<() => void>
+  readonly progress: Progress
   readonly nowMs: number
 }
 
@@ -31,34 +29,33 @@ interface Handled {
 }
 
 export class Promotions {
-  private readonly heads: Heads
-  private readonly promoter: Promoter
+  private readonly state: TakeState
   private readonly processed: ReadonlySet<string>
-  /**
-   * The key at which a scan continues that was too long for one take. A look-back does not restart such a scan, because
-   * the scan might then never end.
-   */
-  private resumeAt: QueueKey | undefined
 
-  constructor(heads: Heads, promoter: Promoter, processed: ReadonlySet<string>) {
-    this.heads = heads
-    this.promoter = promoter
+  constructor(state: TakeState, processed: ReadonlySet<string>) {
+    this.state = state
     this.processed = processed
   }
 
   /** The first promotion before `toMs` that the consumer has yet to read. */
   async next(due: DueRows, toMs: number): Promise<QueueKey | undefined> {
-    const [key] = await due.keys(this.resumeAt ?? promotionAt(this.heads.promotionsFromMs), promotionAt(toMs), 1)
+    const [key] = await due.keys(this.state.firstPromotion, promotionAt(toMs), 1)
     return key
   }
 
   /** Handles the promotions that are due, from `first` on. */
   async handle(take: TakeRows, first: QueueKey | undefined): Promise<Handled> {
-    const { afterCommit, due, nowMs } = take
-    const { heads, promoter } = this
+    const { due, nowMs, progress } = take
+    const { state } = this
     const size = new PageSize(promotionsMax / 4)
     let [read, count, bytes, leftMs, from] = [0, 0, 0, nowMs, first]
-    while (from !== undefined && read < readMax && count < promotionsMax && bytes < pageBytesMax && !promoter.isFull) {
+    while (
+      from !== undefined &&
+      read < readMax &&
+      count < promotionsMax &&
+      bytes < pageBytesMax &&
+      !state.moves.isFull
+    ) {
       const limit = size.rows
       const page = await due.promotions(from, nowMs + momentMs, limit)
       const last = page[limit - 1]
@@ -66,9 +63,9 @@ export class Promotions {
       read += page.length
       const unknown: Array<QueueKey> = []
       for (const [key, to] of page) {
-        const lane = to === true ? promoter.scanner.cachedLane(key) : undefined
-        if (to !== true) heads.rewind(queueKeys.waiting(to, serialOf(key)))
-        if (lane !== undefined) promoter.add(lane, key[1])
+        const lane = to === true ? state.laneCache.cachedLane(key) : undefined
+        if (to !== true) state.rewind(queueKeys.waiting(to, serialOf(key)))
+        if (lane !== undefined) state.onUnmoved(lane, key[1])
         else if (to === true && this.processed.has(generatedId(serialOf(key)))) leftMs = Math.min(leftMs, key[1])
         else unknown.push(key)
       }
@@ -81,40 +78,34 @@ export class Promotions {
       for (const [i, key] of unknown.entries()) {
         const found = all[i]
         if (found !== undefined && joinsGroup(found.stored)) {
-          promoter.scanner.remember(found)
-          promoter.add(laneOf(found.stored[1]), key[1])
+          state.laneCache.remember(found)
+          state.onUnmoved(laneOf(found.stored[1]), key[1])
           continue
         }
         due.delete(key)
         count += 1
         bytes += found?.bytes ?? 0
         if (found !== undefined && hasLane(found.stored[1])) moved.push(found.stored)
-        else if (found !== undefined) heads.rewind(found.stored[0])
+        else if (found !== undefined) state.rewind(found.stored[0])
       }
       await moveToLanes(take, moved)
     }
-    afterCommit.push(() => {
-      heads.promotionsFromMs = this.resumeAt === undefined ? leftMs : Math.min(leftMs, heads.promotionsFromMs)
-      this.resumeAt = from
-    })
+    progress.promotions = { leftMs, resumeAt: from }
     return { isComplete: from === undefined, hasWritten: count > 0 }
   }
 
   /**
-   * Hands due group messages that the take has found in the plain lane over to `Promoter`, and writes their missing
-   * promotions. An older release moves messages there without writing a promotion.
+   * Writes the missing promotions of due group messages that the take has found in the plain lane, so that `Promoter`
+   * finds them. An older release moves messages there without writing a promotion.
    */
-  async adopt({ afterCommit, due, rows }: TakeRows, passed: ReadonlyArray<readonly [QueueKey, number]>): Promise<void> {
-    const { promoter } = this
+  async adopt({ due, rows }: TakeRows, passed: ReadonlyArray<readonly [QueueKey, number]>): Promise<void> {
+    const { state } = this
     const keys = passed
-      .filter(([key]) => promoter.scanner.cachedLane(key) === undefined)
+      .filter(([key]) => state.laneCache.cachedLane(key) === undefined)
       .map(([key]) => queueKeys.promote(key[1], serialOf(key)))
     const found = keys.length === 0 ? [] : await due.getMany(keys)
     const missing = keys.filter((_, i) => found[i] === undefined)
     if (missing.length > 0) await rows.promotions.putMany(missing.map((key) => [key, true]))
-    afterCommit.push(() => {
-      for (const [key, lane] of passed) promoter.add(lane, key[1])
-    })
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Watches a queue for the commits of other transactions, reports them to a consumer's `Heads`, and wakes the consumer.
+ * Watches a queue for the commits of other transactions, collects them for a consumer's `TakeState`, and wakes the consumer.
  * The lanes, which hold the due messages with a priority or a group, are always watched. The other ranges are watched
  * only while the consumer needs them, because during a backlog each consumer would receive every write of all other
  * consumers.
@@ -22,9 +22,10 @@ import {
 import { lookAgainMs, type Notice, watch } from "../background/changes.ts"
 import { Alarm } from "../time/Alarm.ts"
 import type { Clock } from "../time/Clock.ts"
-import type { Heads } from "./Heads.ts"
+import type { HeadsView } from "./Heads.ts"
 import { isBefore, keyAfter } from "./keyOrder.ts"
 import type { Batch } from "./Taker.ts"
+import type { Changes } from "./TakeState.ts"
 
 /** A watch ends after this many takes in a row have not needed it. */
 const busyTakesMax = 64
@@ -60,10 +61,12 @@ interface Put {
 
 const isSeenAt = (timestamp: bigint, { revision }: Put): boolean => revision !== undefined && revision <= timestamp
 
+const noChanges = (): Changes => ({ added: new Map(), freed: new Set(), hasGap: false })
+
 export class QueueWatch {
   private readonly store: ByteStore
   private readonly prefix: Uint8Array
-  private readonly heads: Heads
+  private readonly heads: HeadsView
   private readonly clock: Clock
   private alarm: Alarm
   /** An alarm that only `ring` triggers, and not changes in the store. */
@@ -73,13 +76,7 @@ export class QueueWatch {
   private isEnded = false
   private takes = 0
   private blockedTakes = 0
-  /**
-   * The updates for `heads` since the last take: `added` has the first new key of each lane, and `freed` has the
-   * arguments for `unblock`.
-   */
-  private readonly added = new Map<number, QueueKey>()
-  private readonly freed = new Set<number | undefined>()
-  private hasGap = false
+  private changes = noChanges()
   /**
    * The leases written by the last take that got messages. They are remembered to ignore the watch's reports of these
    * leases, and its late reports of the same messages.
@@ -88,7 +85,7 @@ export class QueueWatch {
   /** The puts that were reported during the current take. Undefined during a wait. */
   private unchecked: Array<Put> | undefined
 
-  constructor(store: ByteStore, queue: string, clock: Clock, heads: Heads) {
+  constructor(store: ByteStore, queue: string, clock: Clock, heads: HeadsView) {
     this.store = store
     this.prefix = rowsOf(queue)
     this.heads = heads
@@ -128,31 +125,20 @@ export class QueueWatch {
     if (nextMs > blockedMs) await this.alarm.wait(Math.min(nextMs, lookAgainMs) - blockedMs)
   }
 
-  /**
-   * Passes the reported changes to `heads`. Must be called before each take and not during one, because a running take
-   * might not see a reported commit, and would move the head past it.
-   */
-  async updateHeads(): Promise<void> {
-    const { added, freed, heads } = this
+  /** Begins a take. Returns the changes that were reported since the previous take. */
+  async collect(): Promise<Changes> {
     // Forget earlier wake-ups, because the coming take sees everything that has happened so far.
     this.alarm = new Alarm(this.clock)
     this.unchecked = []
     if (!this.watches.has("lanes")) this.need("lanes", await this.store.snapshot().timestamp())
-    for (const key of added.values()) heads.add(key)
-    // A new plain message can come from a transaction that began before the last take. That transaction may also have
-    // sent higher priorities, which the watch of the lanes has not reported yet.
-    const [, timeMs, sent] = added.get(lanesEnd) ?? []
-    if (sent !== undefined && timeMs === queueMsOf(sent) && sent < (heads.sentSince ?? 0n)) heads.sentSince = sent
-    for (const lane of freed) heads.unblock(lane)
-    if (this.hasGap) heads.beginFullScan()
-    added.clear()
-    freed.clear()
-    this.hasGap = false
+    const { changes } = this
+    this.changes = noChanges()
+    return changes
   }
 
   /** Records that a slot of the group may be free. Without `group`, a slot of any group may be free. */
   noteFreeSlot(group?: string): void {
-    this.freed.add(group === undefined || this.freed.size >= lanesMax ? undefined : laneOf({ group }))
+    this.changes.freed.add(group === undefined || this.changes.freed.size >= lanesMax ? undefined : laneOf({ group }))
   }
 
   end(): void {
@@ -177,7 +163,7 @@ export class QueueWatch {
   private note(part: Part, notice: Notice): boolean {
     if (notice === "gap" || part === "pause") {
       if (part === "slots") this.noteFreeSlot()
-      this.hasGap ||= part === "lanes"
+      this.changes.hasGap ||= part === "lanes"
       return true
     }
     const { hasMetHold } = this.heads
@@ -185,8 +171,8 @@ export class QueueWatch {
     const key = unpackKey(notice.key, ["string", "number", "bigint", "number"], this.prefix.length) as QueueKey
     const lane = Math.min(key[1], lanesEnd)
     if (part === "slots") this.noteFreeSlot(groupOfSlot(key))
-    else if (this.added.size >= lanesMax) this.hasGap = true
-    else if (!isBefore(this.added.get(lane) ?? key, key)) this.added.set(lane, key)
+    else if (this.changes.added.size >= lanesMax) this.changes.hasGap = true
+    else if (!isBefore(this.changes.added.get(lane) ?? key, key)) this.changes.added.set(lane, key)
     return part === "slots" || this.needsTake({ key, revision: notice.revision })
   }
 

@@ -3,41 +3,19 @@
  * messages. It also decides what happens to a message whose lease has ended. A lane holds the due messages of one
  * priority and group, and its head is the key from which the consumer reads it.
  *
- * A take shares state with `Heads`, `Promoter` and `Promotions`, so the order of its steps matters. A consumer runs one
- * take at a time, and consume.ts calls the first and the last step.
- *
- * Before the transaction, so that its snapshot has every commit that the heads know of:
- *  1. `QueueWatch.updateHeads` adds the commits that the watch has reported, and forgets earlier wake-ups.
- *  2. `awaitMoves` waits briefly, if the previous take has found an unmoved message of a higher priority.
- *  3. `Promoter.settle` raises the limits of the lanes whose moves have committed.
- *  4. The groups of finished jobs are unblocked. In a backlog, `EndedLeases` moves lost jobs to the front.
- *
- * In the transaction. It can fail or be retried, so no head may move past a message yet:
- *  5. `begin` reads the pause row, the finished messages and the new locators. Then `Heads.lookBack` runs.
- *  6. The full scan continues, and the finished messages are deleted, which frees their slots for step 8.
- *  7. `Promotions.handle` moves each due message into its lane, or reports it to `Promoter`, which limits that lane.
- *     If a due promotion is left unread, the take chooses nothing, because it could overtake that message.
- *  8. `Dequeue.choose` chooses messages, and `lease` writes their leases.
- *
- * After the commit:
- *  9. The `afterCommit` functions advance the heads.
- * 10. `Promoter.startMoves` starts the moves of the reported lanes. They run concurrently with the next takes.
- * 11. The jobs start, and `QueueWatch.next` waits until there is a reason for another take.
+ * TakeState.ts lists the steps of a take, and owns everything that orders one take after another.
  */
 
 import type { KvTransaction } from "@reefkv/client/facade"
 import {
   attemptsOf,
   dueMsOf,
-  firstLaneAt,
   generatedId,
   hasLane,
   isTaken,
-  laneOf,
   lanesEnd,
   type Message,
   messageId,
-  priorityStep,
   queueKeys,
   queueMsOf,
   serialOf
@@ -53,14 +31,15 @@ import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { DueRows, type Found } from "./DueRows.ts"
 import { type Chosen, Dequeue } from "./dequeue.ts"
 import { EndedLeases } from "./EndedLeases.ts"
-import { Heads, plainLane } from "./Heads.ts"
+import { plainLane } from "./Heads.ts"
 import type { Taken } from "./JobLease.ts"
 import { keyAt, momentMs } from "./keyOrder.ts"
 import { crashesOfSuspect } from "./PoisonMessages.ts"
-import { Promoter, type PromoterOptions } from "./Promoter.ts"
+import type { PromoterOptions } from "./Promoter.ts"
 import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
 import { Rivals } from "./Rivals.ts"
+import type { TakeState } from "./TakeState.ts"
 
 /**
  * The most messages that one take leases, and also the most that it deletes. With names of usual length, the
@@ -77,12 +56,6 @@ const overdueMs = 1_000
  * lease, so the end of a lease is never noticed late.
  */
 const promotionsMs = 100
-/**
- * `moveWaitMs` is how long lower priorities wait for a due message to be moved into its lane. After such a wait has
- * timed out, they do not wait for any move during `afterSlowMoveMs`.
- */
-const moveWaitMs = 500
-const afterSlowMoveMs = 10_000
 /**
  * A consumer scans for the next due message only this many times as far into the future as it has been idle. The limit
  * exists because the leases of finished jobs leave tombstones at future times.
@@ -134,104 +107,69 @@ interface Run extends TakeRows {
 }
 
 export class Taker {
-  /** The consumer's read positions. Other code may change them only between two takes. */
-  readonly heads = new Heads()
   private readonly options: TakerOptions
+  private readonly state: TakeState
   private readonly size = new PageSize(pageRowsMax)
   private readonly endedLeases: EndedLeases
-  readonly promoter: Promoter
   private readonly promotions: Promotions
-  private waitsForMovesFromMs = 0
-  private isWaitWanted = false
-  private hasWaited = false
-  private last = { isFull: false, isCut: false, isIdle: false }
-  private takenMs = Number.NEGATIVE_INFINITY
-  private promotionsAtMs = 0
   private readonly rivals: Rivals
+  private promotionsAtMs = 0
 
-  constructor(options: TakerOptions) {
+  constructor(options: TakerOptions, state: TakeState) {
     this.options = options
+    this.state = state
     this.rivals = new Rivals(options.leaseMs)
-    this.promoter = new Promoter(options)
-    this.promotions = new Promotions(this.heads, this.promoter, options.processed)
+    this.promotions = new Promotions(state, options.processed)
     this.endedLeases = new EndedLeases(options, (key) => options.processed.has(generatedId(serialOf(key))))
   }
 
   /** Deletes the `finished` messages, and takes up to `free` that are due. */
   async take(free: number, finished: ReadonlyArray<Stored>): Promise<Batch> {
-    const { heads } = this
-    await this.awaitMoves()
-    this.promoter.settle(heads)
-    if (heads.blocked.size > 0) for (const [, message] of finished) heads.unblock(laneOf(message))
+    const { state } = this
+    const { heads } = state
+    await state.prepare(finished)
     const { messages, shapes, store } = this.options
     await shapes.check(messages)
     const cursor = free > 0 && heads.isBacklog ? (heads.cursors.get(plainLane) ?? heads.headOf(plainLane)) : undefined
     const frontMs = cursor && (await this.endedLeases.moveToFront(cursor))
-    if (frontMs !== undefined) heads.rewind(keyAt(frontMs))
+    if (frontMs !== undefined) state.rewind(keyAt(frontMs))
     let runs = 0
-    const { afterCommit, batch } = await store.transaction(async (txn) => {
+    const { batch, nowMs, progress } = await store.transaction(async (txn) => {
       const run = await this.begin(txn, free, finished)
       const isRerun = runs++ > 0
       this.rivals.onAttempt(run.timestamp, isRerun)
       const skip = isRerun ? await this.rivals.jumpAfterConflict(run.rows, free, run.nowMs) : 0
-      return { batch: await this.finishAndTake(run, free, finished, skip), afterCommit: run.afterCommit }
+      return { batch: await this.finishAndTake(run, free, finished, skip), nowMs: run.nowMs, progress: run.progress }
     })
-    for (const remember of afterCommit) remember()
-    this.promoter.startMoves()
-    return { ...batch, isBlocked: heads.blocked.size > 0 && !this.last.isFull }
-  }
-
-  /** Whether this take has found a due message that is not in its lane yet, and would choose one of a lower priority instead. */
-  private shouldWait(): boolean {
-    if (this.hasWaited || this.options.clock.nowMs() < this.waitsForMovesFromMs) return false
-    return [...this.promoter.newLanes.keys()].some(
-      (lane) => this.heads.next(firstLaneAt(lane) + priorityStep) < lanesEnd
-    )
-  }
-
-  /**
-   * Waits for the moves that the previous take has started, if it has asked for that. The wait is short and rare, so
-   * that the senders of a busy group cannot block the lower priorities.
-   */
-  private async awaitMoves(): Promise<void> {
-    const { clock, stopped } = this.options
-    this.hasWaited = this.isWaitWanted
-    this.isWaitWanted = false
-    if (!this.hasWaited) return
-    const moved = new AbortController()
-    void Promise.all(this.promoter.newLanes.values()).then(() => moved.abort(null))
-    await clock.pause(moveWaitMs, AbortSignal.any([moved.signal, stopped]))
-    if (!moved.signal.aborted) this.waitsForMovesFromMs = clock.nowMs() + afterSlowMoveMs
+    state.onCommit(progress, nowMs)
+    return { ...batch, isBlocked: heads.blocked.size > 0 && !state.last.isFull }
   }
 
   private async begin(txn: KvTransaction, free: number, finished: ReadonlyArray<Stored>): Promise<Run> {
     const { clock, leaseMs, messages, shapes } = this.options
     const endMs = clock.nowMs() + leaseMs
     const table = makeTable(transactionAccess(shapes, txn), messages)
-    const { heads } = this
+    const { state } = this
+    const { heads } = state
     const due = new DueRows(txn, messages)
     const expected = heads.ahead.length >= free ? heads.ahead.slice(0, free) : []
     const keys = [queueKeys.paused(), ...finished.map(([key]) => key), ...expected]
     const { found, sent } = await due.first(keys, heads.sentSince, leaseMs)
     const timestamp = await txn.timestamp()
     const nowMs = queueMsOf(timestamp)
-    // Add the newly sent lane messages now, because the watch may report them only after this take.
-    for (const key of sent) if (key[1] < lanesEnd) heads.add(key)
-    heads.timestamp = timestamp
-    heads.sentSince = timestamp
-    if (!this.last.isCut) heads.lookBack(nowMs)
-    const rows = new QueueRows({ in: () => table, timestamp: async () => timestamp }, messages, (key) =>
-      heads.rewind(key)
-    )
-    return { rows, due, found, afterCommit: [], timestamp, nowMs, endMs }
+    state.onSnapshot(timestamp, sent)
+    const tx = { in: () => table, timestamp: async () => timestamp }
+    const rows = new QueueRows(tx, messages, (key) => state.rewind(key))
+    return { rows, due, found, progress: { lateLeasesMs: [] }, timestamp, nowMs, endMs }
   }
 
   private async finishAndTake(run: Run, free: number, finished: ReadonlyArray<Stored>, skip: number): Promise<Batch> {
-    const { heads, promoter, promotions } = this
+    const { promotions, state } = this
+    const { heads } = state
     const { groupConcurrency, keepOrder, processed, version } = this.options
-    const { afterCommit, due, found, nowMs, rows } = run
+    const { due, found, nowMs, progress, rows } = run
     const dueEnd = keyAt(nowMs + momentMs)
-    const choice = new Dequeue(run, heads, this.size, {
+    const choice = new Dequeue(run, state, this.size, {
       count: free,
       skip,
       dueEnd,
@@ -239,15 +177,14 @@ export class Taker {
       keepOrder,
       groupConcurrency,
       processed,
-      promoter,
       freeSlotsOf: groupConcurrency === undefined ? undefined : (group) => this.freeSlots(run, group, groupConcurrency)
     })
-    if (free > 0) await heads.continueFullScan(due)
-    const aheadMs = heads.hasLanes || !this.last.isFull ? momentMs : promotionsMs
+    if (free > 0) await state.continueFullScan(due)
+    const aheadMs = heads.hasLanes || !state.last.isFull ? momentMs : promotionsMs
     const looksForPromotions = free > 0 && (aheadMs === momentMs || nowMs >= this.promotionsAtMs)
     // After an idle take, read the time until the next message right away. An idle consumer seldom finds enough
     // messages for its capacity, so this saves one more take.
-    const expectsWait = this.last.isIdle && free > 1
+    const expectsWait = state.last.isIdle && free > 1
     const [next, knownWaitMs] = await Promise.all([
       looksForPromotions ? promotions.next(due, nowMs + aheadMs) : undefined,
       expectsWait ? this.waitMs(run) : undefined,
@@ -266,22 +203,15 @@ export class Taker {
       this.promotionsAtMs = next?.[1] ?? nowMs + Math.floor(aheadMs)
       const first = next !== undefined && next[1] < nowMs + momentMs ? next : undefined
       const { hasWritten, isComplete } = await promotions.handle(run, first)
-      if (!isComplete) return { ...idle, nextMs: promoter.isFull ? promotionsMs : 0 }
-      this.isWaitWanted = this.shouldWait()
-      if (this.isWaitWanted) return { ...idle, nextMs: 0 }
+      if (!isComplete) return { ...idle, nextMs: state.moves.isFull ? promotionsMs : 0 }
+      if (state.yieldsToMoves()) return { ...idle, nextMs: 0 }
       if (hasWritten) await choice.readAhead()
     }
     await choice.choose()
-    const { chosen, hasOverdue, isCut, isFull, newerVersion, strays, unmoved } = choice
+    const { chosen, hasOverdue, isFull, newerVersion, strays, unmoved } = choice
     await moveToLanes(run, strays)
     if (unmoved.length > 0) await promotions.adopt(run, unmoved)
-    afterCommit.push(() => {
-      choice.advanceHeads()
-      for (const [, message] of strays) heads.rewind(keyAt(laneOf(message)))
-      heads.promotionsFromMs = Math.min(heads.promotionsFromMs, nowMs)
-      this.last = { isCut, isFull, isIdle: !isFull && chosen.length === 0 }
-      if (chosen.length > 0) this.takenMs = nowMs
-    })
+    progress.choice = choice
     const batch = { ...idle, ...(await this.lease(run, chosen)), newerVersion }
     if (isFull || heads.unscanned < lanesEnd) return { ...batch, nextMs: 0 }
     // Take again at once if anything may be left unread.
@@ -294,7 +224,7 @@ export class Taker {
   }
 
   private async waitMs({ due, nowMs }: Run): Promise<number> {
-    const horizonMs = horizonFactor * (nowMs - this.takenMs)
+    const horizonMs = horizonFactor * (nowMs - this.state.last.takenMs)
     const endMs = nowMs + Math.min(lookAgainMs, Math.max(promotionsMs, horizonMs))
     const [next] = await due.keys(keyAt(nowMs + momentMs), keyAt(endMs), 1)
     return (next?.[1] ?? endMs) - nowMs
@@ -304,17 +234,13 @@ export class Taker {
    * Returns the numbers of a group's free slots, lowest first. Two consumers that want a group's last slot therefore
    * write the same row, and one of them is retried.
    */
-  private async freeSlots(
-    { afterCommit, due, nowMs, rows }: Run,
-    group: string,
-    limit: number
-  ): Promise<Array<number>> {
+  private async freeSlots({ due, nowMs, progress, rows }: Run, group: string, limit: number): Promise<Array<number>> {
     const used = new Set<number>()
     for (const [number, slot] of await due.slots(group)) {
       // A lease can commit after it has already ended. Its slot then counts as used until the message has returned to
       // the start of its group.
       const isLate = slot.endMs <= nowMs && (await rows.promotions.get(...queueKeys.promote(slot.endMs, slot.serial)))
-      if (isLate) afterCommit.push(() => this.heads.add(keyAt(slot.endMs)))
+      if (isLate) progress.lateLeasesMs.push(slot.endMs)
       if (slot.endMs > nowMs || isLate || this.options.processed.has(holderOf(slot))) used.add(number)
     }
     const count = Math.min(messagesAtOnce, limit - used.size)

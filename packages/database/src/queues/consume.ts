@@ -19,6 +19,7 @@ import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
 import type { QueueSender } from "./send.ts"
 import { type Batch, messagesAtOnce, Taker } from "./Taker.ts"
+import { TakeState } from "./TakeState.ts"
 
 export interface ConsumeOptions extends RetryOptions {
   /** How many messages are processed at the same time. Default 1. */
@@ -121,7 +122,7 @@ export const consume = <Input, Output>(
   const failed = (work: string, error: unknown): void => reportFailure(host, `${work} ${name}`, error)
   const holder = { ...limits, messages, clock, store, transaction, failed }
   const processName = host.processName ?? `${process.getBuiltinModule("node:os").hostname()}:${process.pid}`
-  const taker = new Taker({
+  const takerOptions = {
     ...holder,
     background,
     onMoved: () => wake(),
@@ -130,8 +131,10 @@ export const consume = <Input, Output>(
     shapes,
     stopped,
     version: migrations.length
-  })
-  const changes = new QueueWatch(store, name, clock, taker.heads)
+  }
+  const state = new TakeState(takerOptions)
+  const taker = new Taker(takerOptions, state)
+  const changes = new QueueWatch(store, name, clock, state.heads)
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
   /** The finished messages that the next take will delete. There are at most `concurrency` of them. */
@@ -178,7 +181,7 @@ export const consume = <Input, Output>(
     suspects.enter()
     let batch: Batch | undefined
     try {
-      await changes.updateHeads()
+      state.onChanges(await changes.collect())
       if (!(await host.restoreGate.isOpen(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
       batch = await taker.take(
@@ -229,7 +232,7 @@ export const consume = <Input, Output>(
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
         // Scan all lanes after removing a damaged message, because it may have blocked its group, and its group cannot
         // be read.
-        if (await damaged.removeAfter(error, stopped)) taker.heads.beginFullScan()
+        if (await damaged.removeAfter(error, stopped)) state.rescan()
         else await clock.pause(pauseMs, stopped)
       }
     }
@@ -255,7 +258,7 @@ export const consume = <Input, Output>(
     stopped.addEventListener("abort", interruptLater, { once: true })
     suspects.onOpen.add(wake)
     await takeUntilEnded()
-    await taker.promoter.end(closing)
+    await state.end(closing)
     suspects.onOpen.delete(wake)
     allEnded.abort()
   }

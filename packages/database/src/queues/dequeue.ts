@@ -18,9 +18,8 @@ import {
 } from "@reefkv/format/internal"
 import { type PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { DueRows, Found, Page } from "./DueRows.ts"
-import { type Heads, plainLane, recentMs } from "./Heads.ts"
+import { type Heads, type HeadsView, plainLane, recentMs } from "./Heads.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"
-import type { Promoter } from "./Promoter.ts"
 import { joinsGroup, type QueueRows, type Stored } from "./QueueRows.ts"
 
 /**
@@ -54,9 +53,16 @@ export interface Wish {
   readonly keepOrder: boolean
   readonly groupConcurrency: number | undefined
   readonly processed: ReadonlySet<string>
-  readonly promoter: Promoter
   /** Returns the numbers of the slots that a group has free. Undefined without a limit. */
   readonly freeSlotsOf: ((group: string) => Promise<Array<number>>) | undefined
+}
+
+/** The part of `TakeState` that a choice reads and reports to. */
+interface State {
+  readonly heads: HeadsView
+  readonly moves: { limitMsOf(lane: number): number | undefined }
+  onUnmoved(lane: number, dueMs: number): void
+  onHeldGroup(): void
 }
 
 export interface Chosen {
@@ -100,7 +106,8 @@ export class Dequeue {
   hasOverdue = false
   private readonly due: DueRows
   private readonly rows: QueueRows
-  private readonly heads: Heads
+  private readonly state: State
+  private readonly heads: HeadsView
   private readonly size: PageSize
   private readonly wish: Wish
   private readonly visits: Array<Visit> = []
@@ -111,10 +118,11 @@ export class Dequeue {
   private passedRows = 0
   private newerRows = 0
 
-  constructor({ due, rows }: { due: DueRows; rows: QueueRows }, heads: Heads, size: PageSize, wish: Wish) {
+  constructor({ due, rows }: { due: DueRows; rows: QueueRows }, state: State, size: PageSize, wish: Wish) {
     this.due = due
     this.rows = rows
-    this.heads = heads
+    this.state = state
+    this.heads = state.heads
     this.size = size
     this.wish = wish
   }
@@ -163,9 +171,9 @@ export class Dequeue {
     }
   }
 
-  /** Moves the consumer's read positions past the chosen messages. Must be called after the take has committed. */
-  advanceHeads(): void {
-    const { heads, wish } = this
+  /** Moves the consumer's read positions past the chosen messages. `TakeState` calls it after the commit. */
+  advanceHeads(heads: Heads): void {
+    const { wish } = this
     const [head, edge] = [heads.headOf(plainLane), keyAt(Math.floor(wish.dueEnd[1]) - recentMs)]
     const recent = isBefore(head, edge) ? edge : head
     const notRecent = (key = recent): QueueKey => (isBefore(key, recent) ? key : recent)
@@ -239,7 +247,7 @@ export class Dequeue {
   }
 
   private async begin(visits: ReadonlyArray<Visit>): Promise<void> {
-    const { count, dueEnd, promoter, skip } = this.wish
+    const { count, dueEnd, skip } = this.wish
     this.visits.push(...visits)
     const groups = visits.filter(({ lane }) => isOfGroup(lane))
     const states = await this.rows.groups.statesOf(groups.map(({ lane }) => lane))
@@ -247,10 +255,10 @@ export class Dequeue {
       visit.front = states[i]?.front
       if (visit.front !== undefined && isBefore(visit.front, visit.at)) visit.at = visit.front
       if (states[i]?.isHeld) visit.state = "held"
-      this.heads.hasMetHold ||= visit.state === "held"
+      if (visit.state === "held") this.state.onHeldGroup()
       const dueMs = states[i]?.delayedMs
-      if (dueMs !== undefined && dueMs < dueEnd[1]) promoter.add(visit.lane, dueMs)
-      const limitMs = promoter.limitMsOf(visit.lane)
+      if (dueMs !== undefined && dueMs < dueEnd[1]) this.state.onUnmoved(visit.lane, dueMs)
+      const limitMs = this.state.moves.limitMsOf(visit.lane)
       if (limitMs === undefined) continue
       visit.end = queueKeys.waiting(visit.lane, [later(0n, limitMs), 0])
       visit.isLimited = true
