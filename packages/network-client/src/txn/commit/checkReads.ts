@@ -179,8 +179,13 @@ class ReadCheck {
   }
 
   private checkAbsence({ isOfKind, keysMax, rangeAt }: Absence): Effect.Effect<void, KvError> {
+    // A key that the transaction deletes is absent for its own reads, and after its commit.
+    const isDeleted = (key: Uint8Array): boolean => {
+      const own = this.txn.writes.find(key)
+      return own !== undefined && own.value === undefined
+    }
     return Effect.flatMap(this.readsNow(undefined).peekKeys(rangeAt(this.ts), keysMax + 1), ({ keys }) => {
-      const key = keys.find(isOfKind) ?? keys[keysMax]
+      const key = keys.find((one) => isOfKind(one) && !isDeleted(one)) ?? keys[keysMax]
       return key === undefined
         ? Effect.void
         : Effect.fail(conflictAt(key, "has changed what the transaction has counted"))
