@@ -151,7 +151,7 @@ const firstPage = async (
   wanted: number
 ): Promise<FirstPage | undefined> => {
   const { all, definition, holes, isOneValue, name, range, reverse } = search
-  const index = shapes.likelyIndex(definition, name)
+  const index = shapes.likelyIndex(definition, name, reader)
   if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
   const isPoint = index.isUnique && isOneValue
   if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined

@@ -12,7 +12,7 @@ import { fenced } from "../../locks/fenced.ts"
 import { withLock } from "../../locks/lock.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
 import { serves, shownReference } from "../definitions/references.ts"
-import { type AnyCollection, demandsOf, isComplete, needsOf } from "../shapes/fitShape.ts"
+import { type AnyCollection, demandsOf, dueIn, isComplete, needsOf } from "../shapes/fitShape.ts"
 import { shared } from "../shapes/shared.ts"
 import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
@@ -21,7 +21,9 @@ import {
   isDroppedIn,
   readShape,
   type StoredShape,
-  updateShape
+  suspendedIn,
+  updateShape,
+  writtenVersionOf
 } from "../shapes/storedShape.ts"
 import { declaredNameOf } from "../shapes/twinIndex.ts"
 import { backfill } from "./backfill.ts"
@@ -66,7 +68,8 @@ export class Indexer {
     const demands = await demandsOf(definition)
     for (;;) {
       shapes.forget(definition.name)
-      if (isComplete(await shapes.declare(definition), demands))
+      const shape = await shapes.declare(definition)
+      if (isComplete(shape, demands) && !(writesOwnForm(shape, definition) && suspendedIn(shape).length > 0))
         return closeGaps(this.pacer.paced(this.work, definition.name), definition)
       await shared(this.running, definition, () => this.fill(definition))
     }
@@ -174,12 +177,20 @@ export class Indexer {
       await reindex(work, definition)
       const needs = await needsOf(definition)
       const onAbsent = (field: string) => work.shapes.unstored.onUnindexed(definition, field)
-      for (const { error, field, unique } of await backfill(work, collection, onAbsent)) {
+      // Leave a suspended index to the program that rewrites its rows, because the backfill would fail before that.
+      const isWanted = (shape: StoredShape, index: IndexKind) =>
+        !suspendedIn(shape).includes(index.field) ||
+        writesOwnForm(shape, definition) ||
+        dueIn(shape, needs).some((need) => need.field === declaredNameOf(index.field))
+      for (const { error, field, unique } of await backfill(work, collection, isWanted, onAbsent)) {
         if (needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))) throw error
       }
     })
   }
 }
+
+const writesOwnForm = (shape: StoredShape, { migrations }: AnyCollection): boolean =>
+  writtenVersionOf(shape) === migrations.length
 
 const isSameKind = (a: IndexKind, b: IndexKind): boolean => a.field === b.field && a.unique === b.unique
 

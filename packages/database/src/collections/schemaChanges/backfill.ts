@@ -33,19 +33,22 @@ export interface RefusedIndex extends AddedIndex {
 }
 
 /**
- * Fills the added indexes, and returns those that the rows do not fit, for example because two rows have the same value
- * in a unique field. Such an index is removed with its entries, so that it does not cause writes to be refused.
+ * Fills the wanted ones of the added indexes, and returns those that the rows do not fit, for example because two rows
+ * have the same value in a unique field. Such an index is removed with its entries, so that it refuses no writes.
  */
 export const backfill = async (
   work: ShapeWork,
   collection: string,
+  isWanted: (shape: StoredShape, index: AddedIndex) => boolean,
   onAbsent?: OnAbsent
 ): Promise<ReadonlyArray<RefusedIndex>> => {
   const { signal, store } = work
   const refused = new Map<string, RefusedIndex>()
   for (;;) {
     const shape = await readShape(store.snapshot(), collection)
-    const added = shape?.adding.find((one) => !refused.has(one.field) && !isDroppedIn(shape, one))
+    const added = shape?.adding.find(
+      (one) => !refused.has(one.field) && !isDroppedIn(shape, one) && isWanted(shape, one)
+    )
     if (shape === undefined || added === undefined) return [...refused.values()]
     await outlastLease(work)
     try {

@@ -1,6 +1,11 @@
 /**
  * Implements `db.upgrade` and `db.downgrade`, which change the schema version in which the rows of a collection are
  * written. They apply to reversible migrations.
+ *
+ * The invariant: rows of two forms exist only while every program that can commit knows both forms, and looks for its
+ * unique values in both (uniqueAcrossVersions.ts). So an upgrade locks the older programs out one lease before the
+ * first row in the new form, and a downgrade admits them only after the last such row is gone. An upgrade pays for that
+ * with one more lease and a second dry run.
  */
 
 import type { ByteStore } from "@reefkv/client/facade"
@@ -19,6 +24,7 @@ import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { olderForm } from "../../schemas/olderForm.ts"
 import { type Migrations, migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { encoded } from "../../schemas/validated.ts"
+import { areSameEntries, entriesOf, type Index } from "../definitions/indexEntries.ts"
 import { shownReference } from "../definitions/references.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import { writeRow } from "../rows/writeRow.ts"
@@ -26,6 +32,7 @@ import {
   type AnyCollection,
   checkFit,
   dueIn,
+  isComplete,
   isFreshIn,
   missingIn,
   type Need,
@@ -37,20 +44,22 @@ import {
   isDroppedIn,
   readShape,
   type StoredShape,
+  suspendedIn,
   targetOf,
   updateShape,
   writtenVersionOf
 } from "../shapes/storedShape.ts"
 import { declaredNameOf } from "../shapes/twinIndex.ts"
 import { backfill } from "./backfill.ts"
-import { forEachRow } from "./forEachRow.ts"
-import { IndexDryRun } from "./IndexDryRun.ts"
+import { forEachRow, type Visit } from "./forEachRow.ts"
+import { type FormOf, IndexDryRun } from "./IndexDryRun.ts"
 import type { Indexer } from "./Indexer.ts"
 import { migratedRow, refuseBroken } from "./migratedRow.ts"
 import { onRowRewritten } from "./RewrittenRows.ts"
-import { settleDefaults } from "./reindex.ts"
+import { deletingExpired, settleDefaults } from "./reindex.ts"
 import { removeIndexes } from "./removeIndexes.ts"
-import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+import { outlastLease, outlastScans, type ShapeWork } from "./ShapeWork.ts"
+import { pastFalseDuplicates } from "./suspendIndexes.ts"
 
 export interface DowngradeOptions {
   /** The number of migrations that the older program has. */
@@ -76,17 +85,20 @@ export const downgradeTargetOf = (name: string, migrations: Migrations, options:
 }
 
 /** Switches all writers to the newest version. Stored rows are rewritten only if an index needs their new form. */
-export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: AnyCollection): Promise<void> => {
+export const upgrade = async (indexer: Indexer, definition: AnyCollection): Promise<void> => {
   const { migrations, name: collection } = definition
   const needs = await needsOf(definition)
-  await indexer.alone(collection, async (alone) => {
-    const { shapes, store } = alone
+  await indexer.alone(collection, async (work) => {
+    const { shapes, store } = work
     shapes.forget(collection)
     const before = await shapes.declare(definition)
     if (writtenVersionOf(before) === migrations.length) return
     refuseLostReferences(before, definition, migrations.length)
     const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
-    await tryNewForm(alone, definition, before, waiting)
+    const unfinished = needs.filter(
+      (need) => waiting.includes(need) || !isComplete(before, { needs: [need], defaults: [] })
+    )
+    await tryNewForm(work, definition, before, unfinished)
     // Add the unique indexes of the new form first, so that they are enforced for every row that is written in the new
     // form. Setting `upgradingFrom` also stops searches from using the index of a renamed field, which will lose its
     // entries.
@@ -101,29 +113,68 @@ export const upgrade = async (work: ShapeWork, indexer: Indexer, definition: Any
       ),
       upgradingFrom: Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
     }))
-    await outlastLease(alone)
+    await outlastLease(work)
     // If the rows in the old form do not fit an index, the backfill removes that index, and `indexer.complete` adds it
     // again below.
-    await backfill(alone, collection)
+    await backfill(work, collection, (shape, { field }) => !suspendedIn(shape).includes(field))
+    await lockOutOlder(work, definition, before, unfinished)
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
-      // Check again, because an older program can have stored a reference meanwhile.
       refuseLostReferences(shape, definition, migrations.length)
       return { migrations: migrations.length, downgradingTo: undefined }
     })
     shapes.forget(collection)
-    await outlastLease(alone)
+    await outlastLease(work)
   })
   await indexer.complete(definition)
-  await indexer.alone(collection, (alone) => settleDefaults(alone, definition))
-  // Remove `upgradingFrom` only if the shape is up to date. The lock has been released, so the mark could belong to a
-  // later upgrade or downgrade of another process.
-  await removeMark(
-    work.store,
-    collection,
-    (shape) =>
-      writtenVersionOf(shape) >= migrations.length && dueIn(shape, needs).every((need) => isFreshIn(shape, need))
-  )
+  await indexer.alone(collection, async (work) => {
+    await settleDefaults(work, definition)
+    // The lock was released meanwhile, so the mark could belong to a later upgrade or downgrade of another process.
+    await removeMark(
+      work.store,
+      collection,
+      (shape) =>
+        shape.migrations === migrations.length &&
+        shape.downgradingTo === undefined &&
+        dueIn(shape, needs).every((need) => isFreshIn(shape, need))
+    )
+  })
+}
+
+/**
+ * Locks the older programs out while all rows are still written in the old form. It then repeats the dry run, because
+ * those programs could not check their last writes against the new form. If it fails, they are admitted again.
+ */
+const lockOutOlder = async (
+  work: ShapeWork,
+  definition: AnyCollection,
+  before: StoredShape,
+  unfinished: ReadonlyArray<Need>
+): Promise<void> => {
+  const { shapes, store } = work
+  const { migrations, name: collection } = definition
+  await updateShape(store, collection, (shape) => {
+    checkFit(shape, definition)
+    // Check again, because an older program can have stored a reference meanwhile.
+    refuseLostReferences(shape, definition, migrations.length)
+    const version = writtenVersionOf(shape)
+    return version < migrations.length ? { migrations: migrations.length, downgradingTo: version } : undefined
+  })
+  await outlastScans(work, collection)
+  try {
+    const { stored } = await shapes.current(collection)
+    await tryNewForm(work, definition, stored, unfinished, deletingExpired(shapes, collection))
+  } catch (error) {
+    // After an interrupted downgrade, rows in the new form exist, so the older programs must stay locked out.
+    if (!(error instanceof CollectionError) || before.downgradingTo !== undefined) throw error
+    await updateShape(store, collection, ({ downgradingTo }) =>
+      downgradingTo === before.migrations
+        ? { migrations: before.migrations, downgradingTo: undefined, upgradingFrom: before.upgradingFrom }
+        : undefined
+    )
+    await outlastLease(work)
+    throw error
+  }
 }
 
 /** Removes `upgradingFrom` if the change of the version is over. */
@@ -137,14 +188,16 @@ const removeMark = (store: ByteStore, collection: string, isOver: (shape: Stored
  * index.
  */
 const tryNewForm = async (
-  { signal, store }: ShapeWork,
+  work: ShapeWork,
   definition: AnyCollection,
   shape: StoredShape,
-  waiting: ReadonlyArray<Need>
+  unfinished: ReadonlyArray<Need>,
+  visitExpired?: Visit
 ): Promise<void> => {
-  const { name: collection } = definition
-  const { literal = [] } = withAdded(shape, definition, missingIn(shape, waiting))
-  const added = waiting.map(({ field, unique: isUnique }) => ({
+  const { keyTypes, limits, name: collection } = definition
+  const wanted = unfinished.filter((need) => !isDroppedIn(shape, need))
+  const { literal = [] } = withAdded(shape, definition, missingIn(shape, wanted))
+  const added = wanted.map(({ field, unique: isUnique }) => ({
     field,
     isUnique,
     isLiteral: isLiteralInShape({ literal }, field)
@@ -152,24 +205,42 @@ const tryNewForm = async (
   // Writes also maintain the indexes that only the older program declares, so the new form must fit those indexes too.
   const declared = (await needsOf(definition)).map(({ field }) => field)
   const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
-  const formOf = async (packed: Uint8Array, row: Row) => {
+  const refuseForeign = (error: unknown, { field: name }: Index): never => {
+    if (!(error instanceof CollectionError)) throw error
+    const field = plainNameOf(declaredNameOf(name))
+    const problem = `upgrade: the new form does not fit an index that only the older program declares (${error.message}). Call db.dropIndex for ${shown(field)} first`
+    throw new CollectionError(error.reason, problem, { collection, field })
+  }
+  const formOf: FormOf = async (packed, row) => {
     const { broken, value } = await migratedRow(definition, packed, row)
     refuseBroken(definition, packed, broken)
     return value
   }
-  const trial = new IndexDryRun(definition, formOf)
-  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+  const trial = new IndexDryRun(work, definition, formOf)
+  const foreignTrials = foreign.map((index) => [index, new IndexDryRun(work, definition, formOf)] as const)
+  const visit: Visit = async (_, packed, row) => {
     const value = await formOf(packed, row)
-    for (const index of added) await trial.check(txn, index, packed, value)
-    for (const index of foreign) {
-      await trial.check(txn, index, packed, value).catch((error: unknown) => {
-        if (!(error instanceof CollectionError)) throw error
-        const field = plainNameOf(declaredNameOf(index.field))
-        const problem = `upgrade: the new form does not fit an index that only the older program declares (${error.message}). Call db.dropIndex for ${shown(field)} first`
-        throw new CollectionError(error.reason, problem, { collection, field })
-      })
+    for (const index of added) trial.check(index, packed, value)
+    for (const [index, foreignTrial] of foreignTrials) {
+      try {
+        foreignTrial.check(index, packed, value)
+      } catch (error) {
+        refuseForeign(error, index)
+      }
     }
-  })
+    if (added.length === 0) return
+    // A row whose entries change will be rewritten, so its new form must be storable.
+    const stored = decodeValue(row.encoded)
+    const keepsEntries = (index: Index) =>
+      areSameEntries(entriesOf(collection, index, stored, packed), entriesOf(collection, index, value, packed))
+    if (![...added, ...foreign].every(keepsEntries))
+      encoded(value, { collection, key: unpackKey(packed, keyTypes) }, limits)
+  }
+  await forEachRow(work.store, collection, work.signal, visit, visitExpired && { visitExpired })
+  await trial.refuseDuplicates(added)
+  for (const [index, foreignTrial] of foreignTrials) {
+    await foreignTrial.refuseDuplicates([index]).catch((error: unknown) => refuseForeign(error, index))
+  }
 }
 
 /**
@@ -178,29 +249,31 @@ const tryNewForm = async (
  * elements of a field that becomes a string again.
  */
 const tryOldForm = async (
-  { signal, store }: ShapeWork,
+  work: ShapeWork,
   definition: AnyCollection,
   shape: StoredShape,
   target: number,
-  rewritten: (packed: Uint8Array, row: Row) => Promise<Row>
+  formOf: FormOf
 ): Promise<ReadonlySet<string>> => {
   const { name: collection } = definition
   const ofNewForm = (await needsOf(definition)).filter((need) => need.migrations > target).map(({ field }) => field)
   const { indexes } = targetOf(collection, shape)
-  const formOf = async (packed: Uint8Array, row: Row) =>
-    decodeValue((row.version === target ? row : await rewritten(packed, row)).encoded)
-  const trial = new IndexDryRun(definition, formOf)
+  const trial = new IndexDryRun(work, definition, formOf)
   const unfit = new Set<string>()
-  await forEachRow(store, collection, signal, async (txn, packed, row) => {
+  const fitting = () => indexes.filter(({ field }) => !unfit.has(field))
+  await forEachRow(work.store, collection, work.signal, async (_, packed, row) => {
     const value = await formOf(packed, row)
-    for (const index of indexes.filter(({ field }) => !unfit.has(field))) {
-      await trial.check(txn, index, packed, value).catch((error: unknown) => {
+    for (const index of fitting()) {
+      try {
+        trial.check(index, packed, value)
+      } catch (error) {
         const hasNoPlace = error instanceof CollectionError && error.reason === "invalid-value"
         if (!hasNoPlace || !ofNewForm.includes(declaredNameOf(index.field))) throw error
         unfit.add(index.field)
-      })
+      }
     }
   })
+  await trial.refuseDuplicates(fitting())
   return unfit
 }
 
@@ -220,6 +293,8 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
         : await olderForm(definition, await valueToStore(definition, row, join(rows, packed)), target, details)
     return { ...row, encoded: encoded(value, details, limits), version: target }
   }
+  const formOf: FormOf = async (packed, row) =>
+    decodeValue((row.version === target ? row : await rewritten(packed, row)).encoded)
   await indexer.alone(collection, async (work) => {
     const { shapes, signal, store } = work
     const before = await readShape(store.snapshot(), collection)
@@ -228,7 +303,7 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
     // Clean up after an upgrade that was interrupted at its beginning, and has only set `upgradingFrom`.
     if (before.upgradingFrom === before.migrations) await removeMark(store, collection, () => true)
     if (before.migrations <= target) return
-    const unfit = await tryOldForm(work, definition, before, target, rewritten)
+    const unfit = await tryOldForm(work, definition, before, target, formOf)
     const lost =
       before.references?.find((one) => one.migrations > target) ??
       referencesNeeding(before, ({ field }) => unfit.has(field))[0]
@@ -245,20 +320,26 @@ export const downgrade = async (indexer: Indexer, definition: AnyCollection, tar
       const fresh = shape.fresh.map((one) => ({ ...one, migrations: Math.min(one.migrations, target) }))
       return { upgradingFrom: Math.min(target, shape.upgradingFrom ?? target), fresh }
     })
-    await outlastLease(work)
+    await outlastScans(work, collection)
     await updateShape(store, collection, (shape) => {
       checkFit(shape, definition)
       return { downgradingTo: target }
     })
     await outlastLease(work)
-    await forEachRow(store, collection, signal, async (txn, packed, row) => {
+    const convert: Visit = async (txn, packed, row) => {
       if (row.version === target) return
       const shape = await shapes.current(collection)
       if (shape.version !== target) throw overtaken(collection)
       txn.limitCommit(shape.limit)
       await writeRow(txn, shape.target, packed, row, await rewritten(packed, row))
       onRowRewritten(txn, collection)
-    })
+    }
+    const visitExpired = deletingExpired(shapes, collection)
+    await pastFalseDuplicates(work, definition, formOf, () =>
+      forEachRow(store, collection, signal, convert, { visitExpired })
+    )
+    const [refused] = await backfill(work, collection, (shape, { field }) => suspendedIn(shape).includes(field))
+    if (refused !== undefined) throw refused.error
     // Verify that no newer rows remain. A program on an earlier release with the same migrations does not notice the
     // downgrade, and continues to write the new form.
     await forEachRow(store, collection, signal, async (_, __, row) => {

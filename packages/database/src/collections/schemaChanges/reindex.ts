@@ -6,19 +6,33 @@
 import { gapsOf, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
 import { refuseWhileRestoring } from "../../background/isRestoring.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
-import { findRow } from "../rows/writeRow.ts"
+import { findRow, writeRow } from "../rows/writeRow.ts"
 import { type AnyCollection, defaultsAt, demandsOf, dueIn, isFreshIn, type Need } from "../shapes/fitShape.ts"
 import { defaultedIn, mayHaveUnlisted, needsSchema } from "../shapes/indexDefaults.ts"
-import { changeShape, readShape, updateShape, writtenVersionOf } from "../shapes/storedShape.ts"
-import { forEachRow } from "./forEachRow.ts"
-import { reindexRow } from "./reindexRow.ts"
+import { changeShape, indexIn, readShape, updateShape, writtenVersionOf } from "../shapes/storedShape.ts"
+import { forEachRow, type Visit } from "./forEachRow.ts"
+import type { FormOf } from "./IndexDryRun.ts"
+import { reindexedValue, reindexRow } from "./reindexRow.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
+import { pastFalseDuplicates } from "./suspendIndexes.ts"
 
 /**
  * The most gaps that one transaction closes. A gap is an entry that lists a row as lacking a defaulted field. The limit
  * is low because the transaction conflicts with each write of those rows.
  */
 const pageGapsMax = 32
+
+/**
+ * Deletes an expired row. A schema change must not skip such a row, because a transaction that has seen it alive can
+ * still renew it, which keeps its stored form. The deletion makes that transaction conflict.
+ */
+export const deletingExpired =
+  (shapes: ShapeWork["shapes"], collection: string): Visit =>
+  async (txn, packed, row) => {
+    const { limit, target } = await shapes.current(collection)
+    txn.limitCommit(limit)
+    await writeRow(txn, target, packed, row, undefined)
+  }
 
 /**
  * Rewrites the rows that need it. Returns the defaulted fields that some row has gained, or undefined if the collection
@@ -30,10 +44,11 @@ const refreshRows = async (
   stale: ReadonlyArray<Need> = []
 ): Promise<ReadonlySet<string> | undefined> => {
   let filled: Set<string> | undefined
-  await forEachRow(store, definition.name, signal, async (txn, packed, row) => {
+  const refresh: Visit = async (txn, packed, row) => {
     filled ??= new Set()
     for (const field of await reindexRow(txn, shapes, definition, packed, row, { stale })) filled.add(field)
-  })
+  }
+  await forEachRow(store, definition.name, signal, refresh, { visitExpired: deletingExpired(shapes, definition.name) })
   return filled
 }
 
@@ -48,7 +63,8 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
   for (;;) {
     const shape = await readShape(store.snapshot(), collection)
     if (shape === undefined) return
-    const stale = dueIn(shape, demands.needs).filter((need) => !isFreshIn(shape, need))
+    // Leave out an index that is not stored yet, because `reindexRow` compares only the entries of stored indexes.
+    const stale = dueIn(shape, demands.needs).filter((need) => indexIn(shape, need.field) && !isFreshIn(shape, need))
     const defaults = defaultsAt(writtenVersionOf(shape), demands)
     if (stale.length === 0 && !defaults.some(({ field }) => defaultedIn(shape, field)?.isListed === false)) {
       if (defaults.length === 0 || !shape.adding.some(({ unique }) => unique)) return
@@ -59,7 +75,8 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection): Promi
     }
     // After the lease, no program commits a row of an older version, or a row with an unlisted gap.
     await outlastLease(work)
-    const filled = await refreshRows(work, definition, stale)
+    const formOf: FormOf = (packed, row) => reindexedValue(definition, packed, row, writtenVersionOf(shape))
+    const filled = await pastFalseDuplicates(work, definition, formOf, () => refreshRows(work, definition, stale))
     const defaulted = shape.defaulted?.map((one) => {
       const own = defaults.find(({ field }) => field === one.field)
       if (own === undefined) return one
@@ -116,6 +133,7 @@ export const closeGaps = async ({ shapes, signal, store }: ShapeWork, definition
           txn.delete(gap)
           const row = await findRow(txn, collection, packed)
           if (row?.isExpired === false) await reindexRow(txn, shapes, definition, packed, row)
+          else if (row !== undefined) await deletingExpired(shapes, collection)(txn, packed, row)
           last = gap
           bytes += row?.encoded.length ?? 0
           if (bytes >= pageBytesMax) break

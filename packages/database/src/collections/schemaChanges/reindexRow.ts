@@ -23,6 +23,31 @@ interface Purpose {
   readonly stale?: ReadonlyArray<Need>
 }
 
+const inOlderForm = async (
+  definition: AnyCollection,
+  packed: Uint8Array,
+  row: Row,
+  newest: unknown,
+  version: number
+) => {
+  const details = { collection: definition.name, key: unpackKey(packed, definition.keyTypes) }
+  const value = await olderForm(definition, newest, version, details)
+  // A row that is already in the written version only gains the defaults, because it may hold fields that only the
+  // older program uses.
+  return row.version === version ? withAbsent(decodeValue(row.encoded), value) : value
+}
+
+/** Returns the value that `reindexRow` would store while rows are written in `version`. */
+export const reindexedValue = async (
+  definition: AnyCollection,
+  packed: Uint8Array,
+  row: Row,
+  version: number
+): Promise<unknown> => {
+  const { value } = await migratedRow(definition, packed, row)
+  return version < definition.migrations.length ? inOlderForm(definition, packed, row, value, version) : value
+}
+
 /**
  * Rewrites the row if necessary, and returns the defaulted fields that have gained a value. If it throws
  * CollectionError, it has written nothing.
@@ -46,13 +71,7 @@ export const reindexRow = async (
     stale.some((need) => need.migrations > row.version && affectsIndex(one, need.field))
   )
   refuseBroken(definition, packed, indexed)
-  let value = newest
-  if (version < migrations.length) {
-    value = await olderForm(definition, value, version, details)
-    // A row that is already in the written version only gains the defaults, because it may hold fields that only the
-    // older program uses.
-    if (row.version === version) value = withAbsent(decodeValue(row.encoded), value)
-  }
+  const value = version < migrations.length ? await inOlderForm(definition, packed, row, newest, version) : newest
   const lacking = target.defaulted.filter(({ field }) => lacksField(stored, field))
   const filled = lacking
     .map(({ field }) => field)

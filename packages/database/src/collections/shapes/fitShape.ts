@@ -10,7 +10,7 @@ import { type Migrations, newerVersion, olderNameOf, oldestVersionOf } from "../
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
-import { shownFields, unchangedSince } from "../definitions/references.ts"
+import { isSameReference, shownFields, unchangedSince } from "../definitions/references.ts"
 import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -124,7 +124,11 @@ const isReadyIn = (shape: StoredShape, need: Need): boolean =>
  * Returns the names that the index's fields have in an older version. Returns undefined if a migration since then may
  * change their values.
  */
-const olderFieldsOf = (migrations: Migrations, need: Need, version: number): ReadonlyArray<string> | undefined => {
+export const olderFieldsOf = (
+  migrations: Migrations,
+  need: Need,
+  version: number
+): ReadonlyArray<string> | undefined => {
   const fields = fieldsOf(need.field).map((field) => {
     const first = stepsOf(field)?.[0] ?? field
     return olderNameOf(migrations, first, version)?.concat(field.slice(first.length))
@@ -209,7 +213,14 @@ export const additionsTo = (
   const missing = missingIn(shape, dueIn(shape, demands.needs))
   const defaulted = defaultedWith(shape, defaultsAt(writtenVersionOf(shape), demands))
   if (!isBehind && missing.length === 0 && defaulted === undefined) return undefined
+  // Record with the new version that it changes the fields of a reference. Otherwise the deletion of a parent would
+  // trust the old values in the index until `declareReferences`, which a crash can prevent.
+  const references = shape.references?.map((one) => {
+    const own = definition.references?.find(({ stored }) => !one.isInKey && isSameReference(stored, one))
+    return { ...one, migrations: Math.max(one.migrations, own?.stored.migrations ?? 0) }
+  })
   return {
+    references,
     migrations: shape.migrations,
     downgradingTo: shape.downgradingTo,
     defaulted: defaulted ?? shape.defaulted,

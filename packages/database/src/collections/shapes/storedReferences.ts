@@ -33,7 +33,7 @@ import {
 
 export const hasReference = ({ references = [] }: StoredShape, wanted: StoredReference): boolean =>
   references.some(
-    (one) => isSameReference(one, wanted) && one.migrations >= wanted.migrations && (one.isInKey || !wanted.isInKey)
+    (one) => isSameReference(one, wanted) && one.migrations >= wanted.migrations && one.isInKey === wanted.isInKey
   )
 
 /**

@@ -254,3 +254,24 @@ test("dropping one of two references to a parent keeps the other", async () => {
   expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
   expect(await db.in(teams).delete(2)).toBe(true)
 })
+
+test("a crash after a new migration is stored does not let a delete trust the old values of the index", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const newer = usersWith({ migrations: [({ team }) => ({ team: team + 1 })] })
+  let count = 0
+  const transaction = (...args) =>
+    ++count > 1 ? Promise.reject(new Error("killed")) : world.store.transaction(...args)
+  await outcome(world.process({}, { transaction }).in(newer).put(2, {}))
+  expect(await db.in(newer).get(1)).toEqual({ team: 2 })
+  expect(await outcome(world.process().in(teams).delete(2))).toBe("refused")
+  await db.indexed(newer)
+  expect(await outcome(world.process().in(teams).delete(2))).toBe("has-children")
+})
+
+test("a reference checks its field after the field has left the key", async () => {
+  await db.in(usersWith({ keyFields: ["team"], index: [] })).put(1, { team: 1 })
+  await db.indexed(users)
+  expect(await outcome(db.in(users).put(1, { team: 9 }))).toBe("missing-parent")
+  await db.in(users).put(9, { team: 2 })
+  expect(await outcome(db.in(teams).delete(2))).toBe("has-children")
+})
