@@ -19,6 +19,7 @@ export const partsOfFiles: Readonly<Record<string, number>> = {
   "packages/reefkv/test/kubernetes/long.hunt.test.ts": 2,
   "packages/reefkv/test/mistakes/allForms.hunt.test.ts": 8,
   "packages/reefkv/test/pairs/all.hunt.test.ts": 10,
+  "packages/reefkv/test/schemaSweep/long.hunt.test.ts": 4,
   "packages/reefkv/test/sqlFaults/long.hunt.test.ts": 6,
   "packages/reefkv/test/tikv/long.hunt.test.ts": 2,
   "packages/sim/test/determinism.hunt.test.ts": 8,

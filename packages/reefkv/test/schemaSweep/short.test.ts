@@ -1,0 +1,15 @@
+/** Every fourth step of each deploy. long.hunt.test.ts takes all steps, with more seeds. */
+import { expect, test } from "bun:test"
+import { seedOr } from "../../../../scripts/testSeed.ts"
+import { deploys } from "./deploys.ts"
+import { sweep } from "./sweep.ts"
+
+test.each(deploys.map((deploy) => [deploy.name, deploy]))(
+  "%s",
+  async (_, deploy) => {
+    const { cases, faults } = await sweep(deploy, seedOr(1), 4)
+    expect(faults).toEqual([])
+    expect(cases).toBeGreaterThan(2)
+  },
+  120_000
+)
