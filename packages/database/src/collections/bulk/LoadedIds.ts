@@ -66,7 +66,8 @@ export class LoadedIds {
     if (definition.generate !== "serial") return
     await write(noRows, async (txn) => {
       const { isReserved, lastId } = await lockIds(txn, definition.name)
-      await keepIds(txn, definition.name, isReserved && lastId === lastReserved ? Math.min(lastUsed, lastId) : lastId)
+      const isOwnBlock = isReserved && lastId === lastReserved
+      await keepIds(txn, definition.name, isOwnBlock ? lastUsed : Math.max(lastUsed, lastId))
     })
   }
 

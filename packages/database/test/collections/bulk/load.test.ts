@@ -174,6 +174,26 @@ test.each([
   }
 })
 
+test.each([
+  ["given", { id: 1, name: "a" }],
+  ["generated", { name: "a" }]
+])(
+  "an id that a load has stored after a %s id is not reused if its row is deleted during the load",
+  async (_, first) => {
+    const table = db.in(collection("consumed", { key: [Number], keyFields: ["id"], generate: "serial", value: named }))
+    const rows = async function* () {
+      yield first
+      yield { id: 50_000, name: "b" }
+      for (let id = 2; (await table.get(50_000)) === undefined; ) {
+        for (const end = id + 512; id < end; id++) yield { id, name: "c" }
+      }
+      await table.delete(50_000)
+    }
+    await table.load(rows())
+    expect((await table.create({ name: "d" })).id).toBe(50_001)
+  }
+)
+
 test("serial ids follow a given id that the schema converts", async () => {
   const value = named.extend({ id: z.coerce.number() })
   const table = db.in(collection("serial", { key: [Number], keyFields: ["id"], generate: "serial", value }))
