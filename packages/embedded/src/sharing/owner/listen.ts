@@ -19,6 +19,12 @@ import { pipeName, removeSocket, shortPath, socketPath } from "../protocol/socke
 
 type OnSocket = (socket: Socket) => void
 
+/** The pending cleanups of all directories. They share one listener, because Node warns about more than ten. */
+const cleanups = new Set<() => void>()
+const onExit = (): void => {
+  for (const run of cleanups) run()
+}
+
 /**
  * Runs the cleanup `end` when the scope closes, or when the process exits before that. Errors are ignored, because the
  * next owner removes leftover files.
@@ -26,10 +32,12 @@ type OnSocket = (socket: Socket) => void
 const atEnd = (end: () => void): Effect.Effect<void, never, Scope.Scope> =>
   Effect.suspend(() => {
     const run = (): void => {
-      process.off("exit", run)
+      cleanups.delete(run)
+      if (cleanups.size === 0) process.off("exit", onExit)
       Result.try(end)
     }
-    process.on("exit", run)
+    if (cleanups.size === 0) process.on("exit", onExit)
+    cleanups.add(run)
     return Effect.addFinalizer(() => Effect.sync(run))
   })
 
