@@ -7,7 +7,7 @@
  * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose
  * `engine` file contains anything but the expected kind, so the mark also stops releases that predate conversions.
  */
-import { accessSync, constants, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
+import { accessSync, constants, lstatSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
 import { EngineError } from "./EngineError.ts"
@@ -84,11 +84,12 @@ export const replaceMarkerFile = (directory: string, marker: string | Conversion
 
 /**
  * True if the marker file at `path` can carry a store's second lock, which outlasts the deletion of its lock file. An
- * exclusive lock needs write access, and on Windows it would block readers. A marker with several names is not locked,
+ * exclusive lock needs write access, and on Windows it would block readers. A hard or symbolic link is not locked,
  * because a tool that saves space may have linked the equal markers of different stores.
  */
 export const canLockMarker = (path: string): boolean => {
-  if (process.platform === "win32" || statSync(path, { throwIfNoEntry: false })?.nlink !== 1) return false
+  const file = lstatSync(path, { throwIfNoEntry: false })
+  if (process.platform === "win32" || file?.isFile() !== true || file.nlink !== 1) return false
   try {
     accessSync(path, constants.W_OK)
     return true

@@ -6,6 +6,7 @@ import type { ColumnFamily } from "@reefkv/engine"
 import { readMarkerFile } from "@reefkv/engine/internal"
 import {
   lockForReading,
+  lockMarkerForReading,
   type Mismatch,
   type Remains,
   readOps,
@@ -98,6 +99,13 @@ const openRemains = Effect.fnUntraced(function* (folder: string) {
   for (const name of ["data.lock", "raft/raft.lock"]) {
     yield* holding(
       () => lockForReading(join(folder, name)),
+      (release) => release()
+    )
+  }
+  // A running store also locks these markers, in case its lock files are deleted.
+  for (const name of ["engine", "raft/format"]) {
+    yield* holding(
+      () => lockMarkerForReading(join(folder, name)),
       (release) => release()
     )
   }

@@ -1,6 +1,18 @@
 /** A directory has one owner, even if an operator or a cleaner of old files deletes its lock files. */
+import { Database } from "bun:sqlite"
 import { afterAll, describe, expect, test } from "bun:test"
-import { chmodSync, cpSync, linkSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import {
+  chmodSync,
+  cpSync,
+  linkSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync
+} from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Engine, WriteBatch } from "@reefkv/engine"
@@ -49,11 +61,14 @@ describe.each([
     }
   })
 
-  test("two stores open although their markers are one file, or are read-only", async () => {
+  test.each([
+    ["hard", linkSync],
+    ["symbolic", symlinkSync]
+  ])("two stores open although their markers are one file through a %s link, or are read-only", async (_, link) => {
     const [factory, first, second] = [await load(), newDirectory(), newDirectory()]
     for (const directory of [first, second]) await Effect.runPromise(Effect.scoped(open(factory, directory)))
     rmSync(join(second, "engine"))
-    linkSync(join(first, "engine"), join(second, "engine"))
+    link(join(first, "engine"), join(second, "engine"))
     chmodSync(join(first, "format"), 0o444)
     await run(function* () {
       for (const directory of [first, second]) yield* write(yield* open(factory, directory))
@@ -72,6 +87,32 @@ test("SQLite: a second store is refused after the markers are deleted too, and a
     cpSync(directory, copy, { recursive: true })
     expect((yield* open(sqlite, copy)).latest.get("default", key)).toEqual(key)
   }))
+
+test("SQLite: a refused store creates no lock file, which would let another store skip its check for an owner", () =>
+  run(function* () {
+    const directory = newDirectory()
+    yield* open(sqlite, directory)
+    remove(directory, /\.lock$|^engine$|^format$/)
+    utimesSync(directory, 1, 1)
+    yield* expectRefused(sqlite, directory)
+    expect(statSync(directory).mtimeMs).toBe(1_000)
+  }))
+
+test("SQLite: a store without lock files opens beside a viewer, and so does a crashed store with lock files", async () => {
+  const [closed, crashed] = [newDirectory(), newDirectory()]
+  await run(function* () {
+    yield* write(yield* open(sqlite, closed))
+    cpSync(closed, crashed, { recursive: true })
+  })
+  remove(closed, /\.lock$/)
+  for (const directory of [closed, crashed]) {
+    using viewer = new Database(join(directory, "data.db"))
+    viewer.query("SELECT count(*) FROM cf_default").get()
+    await run(function* () {
+      expect((yield* open(sqlite, directory)).latest.get("default", key)).toEqual(key)
+    })
+  }
+})
 
 test("SQLite: the engine and the Raft log of one directory open separately, and each stays locked", () =>
   run(function* () {

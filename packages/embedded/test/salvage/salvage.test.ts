@@ -1,6 +1,6 @@
 /** The promises of "Salvage a damaged database" in docs/guide/recovery.md, on a small embedded database. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { runScoped } from "@reefkv/engine/testing"
 import { nextKey } from "@reefkv/wire"
@@ -121,6 +121,17 @@ test.each([
   expect(Object.keys(everything).filter((key) => rows[key] !== everything[key])).toEqual(missing)
   for (const key of missing) expect(losses.find((loss) => covers(loss, key))?.type).toBe("doubtful")
 })
+
+test.each(["sqlite", "rocksdb"])(
+  "a running %s database is refused after its lock files are deleted",
+  async (engine) => {
+    using files = scratch()
+    const { source, target } = files
+    await using _ = await open(source, { engine })
+    for (const name of readdirSync(source, { recursive: true })) if (name.endsWith(".lock")) rmSync(join(source, name))
+    await expectRefusal(Effect.scoped(salvageToStage(source, target)), /store: another process.*stop it first/)
+  }
+)
 
 test("a refused salvage changes no byte", async () => {
   using files = scratch()

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { canLockMarker } from "@reefkv/engine/internal"
 import { hasConnections } from "../file/OpenFile.ts"
 import { dataRole, type FileRole, filePath } from "../info/storeFile.ts"
 import { journalPath, sides } from "../journal/JournalFiles.ts"
@@ -13,16 +14,14 @@ import { lockedError, type MarkedLock, takeMarkedLock } from "../lock/lockFile.t
 export const lockOf = (directory: string, role: FileRole): MarkedLock => {
   const path = filePath(directory, role)
   const lockPath = path.replace(/\.db$/, ".lock")
-  // An owner has no locked marker if it runs 0.12 or earlier, or if the marker was deleted too. It has a journal and a
-  // connection, however. A database viewer has only the connection.
-  const mayHaveOwner = !existsSync(lockPath) && sides.some((side) => existsSync(journalPath(path, side)))
   // Each file has its own marker, because a program can open the engine and the Raft log separately.
-  const lock = takeMarkedLock(lockPath, join(directory, role === dataRole ? "engine" : "format"))
-  try {
-    if (mayHaveOwner && existsSync(path) && hasConnections(path)) throw lockedError(lockPath)
-    return lock
-  } catch (cause) {
-    lock.abandon()
-    throw cause
-  }
+  const marker = join(directory, role === dataRole ? "engine" : "format")
+  // An owner has no locked marker if it runs 0.12 or earlier, or if the marker was deleted too. It has a journal and a
+  // connection, however. A database viewer has only the connection. Check this before the lock file is created, because
+  // another process that sees the new file skips the check.
+  const mayHaveOwner = !existsSync(lockPath) && sides.some((side) => existsSync(journalPath(path, side)))
+  // Only the marker's lock can tell a thread that has ended from a running thread that has lost its POSIX locks.
+  if (mayHaveOwner && existsSync(path) && hasConnections(path, { countsEndedThreads: !canLockMarker(marker) }))
+    throw lockedError(lockPath)
+  return takeMarkedLock(lockPath, marker)
 }

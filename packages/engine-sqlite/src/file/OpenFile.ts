@@ -15,9 +15,21 @@ const sharedBytes: ByteRange = { start: 0x4000_0002, length: 510 }
 /** The byte of the `-shm` file whose shared lock says that the file is in use (`UNIX_SHM_DMS` in SQLite's os_unix.c). */
 const inUseByte: ByteRange = { start: 128, length: 1 }
 
-/** True if a store or another program has the file open. False on a system that has no descriptor locks. */
-export const hasConnections = (path: string): boolean => {
-  const lock = lockDescriptor(path, "exclusive", sharedBytes)
+/**
+ * Bun does not close the descriptors of a worker thread that ends, so `keepLock` outlasts such a thread. A thread
+ * therefore keeps only the first of `sharedBytes`, which is enough to block an exclusive lock.
+ */
+const threadBytes: ByteRange = { start: sharedBytes.start, length: 1 }
+const otherBytes: ByteRange = { start: sharedBytes.start + 1, length: sharedBytes.length - 1 }
+
+export const isBunThread = (): boolean => typeof Bun !== "undefined" && !Bun.isMainThread
+
+/**
+ * True if a store or another program has the file open. False on a system that has no descriptor locks. The lock that
+ * an ended thread has left behind counts only with `countsEndedThreads`.
+ */
+export const hasConnections = (path: string, { countsEndedThreads }: { countsEndedThreads: boolean }): boolean => {
+  const lock = lockDescriptor(path, "exclusive", countsEndedThreads ? sharedBytes : otherBytes)
   if (typeof lock === "object") lock.release()
   return lock === "held"
 }
@@ -40,7 +52,7 @@ export class OpenFile {
       this.db.pragma("journal_mode = WAL")
       if (hasOldLog) this.rewriteOldLog()
       migrate(this.db, schema, countCommit)
-      this.keepLock(path, sharedBytes)
+      this.keepLock(path, isBunThread() ? threadBytes : sharedBytes)
       // Linux only: on macOS this lock would cover the whole `-shm` file, and block SQLite's own exclusive locks.
       if (process.platform === "linux") this.keepLock(`${path}-shm`, inUseByte)
     } catch (cause) {

@@ -3,4 +3,4 @@ export { Journal, type JournalMemTable, type JournalSegment, readJournal } from 
 export { journalPath, removeJournal } from "../journal/JournalFiles.ts"
 export { removeJournalMark } from "../journal/JournalMark.ts"
 export { readOps } from "../journal/opsCodec.ts"
-export { takeLock } from "../lock/lockFile.ts"
+export { takeLock, takeMarkedLock } from "../lock/lockFile.ts"

@@ -1,6 +1,6 @@
 export { BulkLoad, type LoadedFamilies } from "../directory/BulkLoad.ts"
 export { readOps } from "../journal/opsCodec.ts"
-export { lockForReading } from "../lock/lockFile.ts"
+export { lockForReading, lockMarkerForReading } from "../lock/lockFile.ts"
 export { type Finding, type Remains, sqliteRemains } from "../salvage/data.ts"
 export type { Mismatch } from "../salvage/digests.ts"
 export { batchesAfter } from "../salvage/journals.ts"

@@ -18,6 +18,7 @@ import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv
 import { EngineError } from "@reefkv/engine"
 import { canLockMarker } from "@reefkv/engine/internal"
 import Database from "better-sqlite3"
+import { isBunThread } from "../file/OpenFile.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { claimLock, isLockClaimed } from "./lockOwner.ts"
 
@@ -100,8 +101,7 @@ export const takeMarkedLock = (path: string, marker: string): MarkedLock => {
 const keep = (lock: DescriptorLock, path: string): (() => void) => {
   try {
     if (!isStillAt(lock, path)) throw lockedError(path)
-    const isBunThread = typeof Bun !== "undefined" && !Bun.isMainThread && existsSync(process.execPath)
-    return isBunThread ? endingWithThread(lock) : lock.release
+    return isBunThread() && existsSync(process.execPath) ? endingWithThread(lock) : lock.release
   } catch (cause) {
     lock.release()
     throw cause
@@ -117,6 +117,13 @@ export const lockForReading = (path: string): (() => void) => {
   const lock = isLockClaimed(path) ? "held" : lockDescriptor(path, "shared")
   if (lock === "held") throw lockedError(path)
   return (lock === "unavailable" ? takeLock(path) : lock).release
+}
+
+/** Like `lockForReading`, for a marker that `takeMarkedLock` locks. */
+export const lockMarkerForReading = (marker: string): (() => void) => {
+  const lock = canLockMarker(marker) ? lockDescriptor(marker, "shared") : "unavailable"
+  if (lock === "held") throw lockedError(marker)
+  return lock === "unavailable" ? () => {} : lock.release
 }
 
 /**
