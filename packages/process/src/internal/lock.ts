@@ -2,4 +2,4 @@
  * Exports the directory lock as a separate entry point, so that an application's thread need not load the code of a
  * node.
  */
-export { takeLock } from "@reefkv/engine-sqlite/internal"
+export { takeMarkedLock } from "@reefkv/engine-sqlite/internal"

@@ -2,6 +2,8 @@
  * Decides which process runs the node of a directory: the process that holds the lock on `.node.lock`. That process
  * reports the progress of the node's start to the other processes in the file `.node.json`. The engines' own locks
  * cannot make this decision, because a node needs several locks, and its ports as well.
+ *
+ * The process also locks the node's marker `.node`, so that it keeps the claim if `.node.lock` is deleted.
  */
 import { existsSync, readFileSync, rmdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -28,8 +30,9 @@ export interface NodeClaim {
 interface Lock {
   readonly release: () => void
   readonly abandon?: () => void
+  readonly includeNewMarker?: () => void
 }
-type TakeLock = (path: string) => Lock | undefined
+type TakeLock = (path: string, marker: string) => Lock | undefined
 
 const recordPath = (directory: string): string => join(directory, ".node.json")
 
@@ -59,13 +62,13 @@ const takeDescriptorLock: TakeLock = (path) => {
 
 const loadLock = (): Promise<TakeLock> =>
   import("@reefkv/process/internal/lock").then(
-    ({ takeLock }): TakeLock => {
+    ({ takeMarkedLock }): TakeLock => {
       // Check the runtime first, because this lock uses SQLite, which would crash an old runtime.
       const problem = runtimeProblem()
       if (problem !== undefined) throw errorIn("open", problem, "refused")
-      return (path) => {
+      return (path, marker) => {
         try {
-          return takeLock(path)
+          return takeMarkedLock(path, marker)
         } catch (error) {
           if (error instanceof Error && "reason" in error && error.reason === "locked") return undefined
           throw error
@@ -85,10 +88,14 @@ export const loadClaimNode = async (directory: string): Promise<() => NodeClaim 
   return () => {
     const isNew = !existsSync(directory)
     if (isNew) makeDirectory(directory)
-    const lock = takeLock(join(directory, ".node.lock"))
+    const lock = takeLock(join(directory, ".node.lock"), join(directory, ".node"))
     if (lock === undefined) return undefined
     return {
-      publish: (record) => writeWholeFile(recordPath(directory), JSON.stringify(record)),
+      publish: (record) => {
+        writeWholeFile(recordPath(directory), JSON.stringify(record))
+        // A new node writes its marker during the start.
+        lock.includeNewMarker?.()
+      },
       release: (hasServed) => {
         try {
           withdraw()
