@@ -11,7 +11,8 @@ import {
   rmSync,
   statSync,
   symlinkSync,
-  utimesSync
+  utimesSync,
+  writeFileSync
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -57,6 +58,24 @@ describe.each([
         remove(directory, /(\.lock|LOCK)$/)
         yield* expectRefused(factory, directory)
         yield* write(engine)
+      })
+    }
+  })
+
+  test("the store's own marker refuses a second store if a lock file is replaced, in a new and in an old directory", async () => {
+    const [factory, directory] = [await load(), newDirectory()]
+    for (const _ of ["new", "old"]) {
+      await run(function* () {
+        yield* open(factory, directory)
+        for (const name of readdirSync(directory).filter((name) => name.endsWith(".lock"))) {
+          rmSync(join(directory, name))
+          writeFileSync(join(directory, name), "")
+        }
+        for (const opening of [factory.peek(directory), open(factory, directory)]) {
+          const { path, reason } = yield* Effect.flip(Effect.scoped(opening))
+          // The locks of a store's inner folders would refuse it too, but a custom engine need not have any.
+          expect([reason, path.replace(/\/\w+\.lock$/, "")]).toEqual(["locked", directory])
+        }
       })
     }
   })
