@@ -47,7 +47,7 @@ const offline: ReadonlyArray<string> = [
   "packages/reefkv/test/releases/programs/ways.system.test.ts",
   // installReleases.ts installs the releases that these tests run.
   "packages/reefkv/test/releases/{deploys,digests,firstNode,groups,index*,lanes,pathsAndCounters}.system.test.ts",
-  "packages/reefkv/test/releases/{references,rolling,sharedBackup,toNodes}.system.test.ts",
+  "packages/reefkv/test/releases/{references,rolling,sharedBackup,standbys,toNodes}.system.test.ts",
   "packages/reefkv/test/{convert/convert,salvage/releases,sqlFaults/short}.system.test.ts",
   "packages/reefkv/test/cli/{directoryTools,node*,references,scaleDown,start,stuck*,unusedFlags}.system.test.ts",
   "packages/reefkv/test/{commitTrips,namedRights,releases/{cluster,continuous,handover,nodes},wrongClock}.system.test.ts",

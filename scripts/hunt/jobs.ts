@@ -13,6 +13,7 @@ import type { Job } from "./Job.ts"
 
 /** The number of jobs for each test file that divides its tests with `inPart`. */
 export const partsOfFiles: Readonly<Record<string, number>> = {
+  "packages/reefkv/test/backup/handoverSweep.hunt.test.ts": 4,
   "packages/reefkv/test/commitSweep/late/all.hunt.test.ts": 21,
   "packages/reefkv/test/interrupted/long.hunt.test.ts": 4,
   "packages/reefkv/test/judge/long.hunt.test.ts": 5,

@@ -1,8 +1,18 @@
 /**
- * Keeps a database at the newest state of an archive that another database writes. It applies whole transactions from the log. If
- * the log has a gap, or the database has writes that the archive lacks, it compares all keys with the archive instead.
+ * Keeps a database at the newest state of an archive that another database writes.
+ *
+ * The invariant: the log is one hash chain. The database shows only states of that chain, and appends to the log only if
+ * its data is the state at the chain's end.
+ *
+ * - `applyLog` writes whole transactions. It writes an object's changes only if the object continues the last applied
+ *   one, and is confirmed by its successor or is the end of the timeline. Each step moves the cursor, so a retry never
+ *   writes older values over newer ones. The checks compare checksums that the objects carry, and cost no request.
+ * - If the chain does not lead on from the database's state, `adopt` compares all keys with the archive, and writes the
+ *   differences in one transaction, which it holds in memory. Only differences above `heldBytesMax` are written in
+ *   parts. Readers then see a mix of two states, but `Position.isMixed` keeps that mix out of the log, even after a crash.
  */
 import { type Item, mapKey } from "@reefkv/wire"
+import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Stream } from "effect"
 import { rawTimestampOf } from "../base/rawCopies.ts"
 import { writeBase } from "../base/writeBase.ts"
@@ -17,7 +27,7 @@ import { openLogReader } from "../replay/LogReader.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import type { WriterError } from "../writer/WriterError.ts"
 import { type ArchivedState, baseAt, emptyState, stateAt } from "./ArchivedState.ts"
-import { adoptRawKeys, adoptTransactionalKeys, appliedBytesMax, countOwnKeys, mayHaveCommits } from "./differences.ts"
+import { adoptRawKeys, adoptTransactionalKeys, countOwnKeys, mayHaveCommits, stepBytesDefault } from "./differences.ts"
 import type { HandoverParts } from "./HandoverParts.ts"
 import { type Position, saveHandoverRecord } from "./HandoverRecord.ts"
 import { hideOldHistory } from "./hideOldHistory.ts"
@@ -27,6 +37,18 @@ import { hideOldHistory } from "./hideOldHistory.ts"
  * definitions of indexes for 200 ms.
  */
 const shapeLeaseMs = 250
+/** The memory limit for the single transaction of `adopt`. It is lower in a process with little memory. */
+const heldBytesMax = 64 * 1_048_576
+
+/** Where `applyLog` continues. */
+interface Cursor {
+  /** The number of the first log object that can contain changes after `ts`. */
+  readonly number: number
+  /** The checksum of the object before that one, if it has been read. */
+  readonly previous?: string
+  /** The database has the transactions up to this timestamp. */
+  readonly ts: bigint
+}
 
 export const isLostObject = (error: WriterError): boolean =>
   (error._tag === "ArchiveError" || error._tag === "BackupError") && isDamage(error)
@@ -48,10 +70,12 @@ export class Follower {
   private position: Position
   /** The archive's timeline as of the log object `position.number`, if the archive still has that object. */
   private reached: Timeline | undefined
-  /** The number of the first log object that can contain changes after `position`, if it is known. */
-  private next: number | undefined
+  /** It is ahead of `position` between the steps of a catch-up. Undefined until the log is read after `position`. */
+  private next: Cursor | undefined
   /** The timeline that the last `catchUp` has completed. */
   private completed: Timeline | undefined
+  /** True once it is decided what happens to the unsent writes that the database had at the start. */
+  private hasBegun = false
   private appliedAtMs = Number.NEGATIVE_INFINITY
 
   /**
@@ -69,8 +93,9 @@ export class Follower {
    * archive gets other changes, because it may still take over the archive and send them.
    */
   readonly catchUp = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
-    if (timeline === this.completed) return
-    if (this.completed === undefined) yield* this.begin(timeline)
+    if (!this.hasBegun) yield* this.begin(timeline)
+    if (this.position.isMixed === true) yield* this.adopt(timeline)
+    else if (timeline === this.completed) return
     const ts = newestTsOf(timeline)
     const hasRawKeys = ts >= this.position.ts && rawTsAt(timeline, ts) !== rawTsAt(this.reached, this.position.ts)
     if (this.hasUnsent === true) {
@@ -106,7 +131,6 @@ export class Follower {
       options.onEvent?.({ type: "gap", message })
     }
     yield* this.adopt(timeline)
-    this.hasUnsent = false
   })
 
   /** The earliest time at which the database may accept writes, on the monotonic clock. */
@@ -132,7 +156,7 @@ export class Follower {
     if (this.next === undefined) yield* this.applyLog(timeline, last.to)
     // If the log ends inside a transaction, continue after a gap. Nothing else keeps the transaction's first part out
     // of later restores.
-    if (this.next !== last.number + 1) return { type: "gap", reason: "the log ends inside a large transaction" }
+    if (this.next?.previous !== last.sha256) return { type: "gap", reason: "the log ends inside a large transaction" }
     // The writes that wait at the write gate will commit above this timestamp: see rule 7 in CommitTimestamps.ts.
     return { type: "continue", untilTs: yield* endpoint.data.timestamp }
   })
@@ -150,18 +174,22 @@ export class Follower {
 
   private readonly findReached = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { archive } = this.parts
-    const { number } = this.position
+    const { number, sha256 } = this.position
     if (number === timeline.last.number) this.reached = timeline
     else if (number > 0) {
       this.reached = yield* Effect.catchIf(readTimelineAt(archive, number), isDamage, () => Effect.undefined)
     }
+    if (sha256 !== undefined && sha256 !== this.reached?.last.sha256) this.reached = undefined
   })
 
   private readonly begin = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     yield* this.findReached(timeline)
     yield* this.save(timeline)
+    // A program without the backup may have written since the interrupted comparison, so look for such keys first.
+    if (this.position.isMixed === true) yield* this.setAside(timeline)
     if (this.parts.isDurable === true && this.hasUnsent === undefined) yield* this.dropUnsent(timeline)
     this.hasUnsent ??= (yield* this.mayHaveUnsent()) && (yield* this.countOwn([])) > 0
+    this.hasBegun = true
   })
 
   /**
@@ -204,56 +232,79 @@ export class Follower {
     return stateAt(this.parts.archive, timeline, ts, this.parts.endpoint.data.nowSeconds)
   }
 
+  private get stepBytes(): number {
+    return this.parts.options.stepBytes ?? stepBytesDefault
+  }
+
+  /** Replaces the database's contents by the state of the archive. If it is interrupted, `catchUp` repeats it. */
   private readonly adopt = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { endpoint } = this.parts
-    yield* this.applying(timeline, adoptTransactionalKeys(endpoint, this.stateOf(timeline)))
+    this.hasBegun = true
+    this.position = { ts: this.position.ts, number: this.position.number, isMixed: true }
+    yield* this.save(timeline)
+    const limits = {
+      stepBytes: this.stepBytes,
+      heldBytesMax: batchSize(yield* Memory, this.parts.options.heldBytes ?? heldBytesMax)
+    }
+    yield* this.applying(timeline, adoptTransactionalKeys(endpoint, this.stateOf(timeline), limits))
     yield* adoptRawKeys(endpoint, this.stateOf(timeline))
     if (this.parts.isDurable === true && this.hasUnsent !== false) {
       yield* markHistoryStart(endpoint)
       yield* hideOldHistory(this.parts)
     }
     this.next = undefined
+    this.hasUnsent = false
     yield* this.moveTo(timeline)
   })
 
   /**
-   * Applies the log's transactions after `position`. Returns false if the log does not lead from `position` to `ts`
-   * without a gap.
+   * Applies the log's transactions after the database's state. Returns false unless the chain leads from that state to
+   * `ts` without a gap.
    */
   private readonly applyLog = Effect.fnUntraced(
     { self: this },
     function* (timeline: Timeline, ts: bigint) {
       const { archive, endpoint } = this.parts
-      const { known = [], last } = timeline
-      const since = this.position.ts
-      if (since === 0n) return false
+      const { bases, known = [], last } = timeline
+      const since = this.next?.ts ?? this.position.ts
+      const start = this.reached?.last
+      if (since === 0n || start === undefined) return false
       if (ts <= since && currentBaseOf(timeline) === undefined) return true
-      let next = this.next ?? (yield* this.findNext())
+      // Retention frees the names before the oldest base, so an object under such a name can be a stale writer's.
+      if (Math.max(start.number + 1, this.next?.number ?? 0) < (bases[0]?.firstLog ?? 0)) return false
+      let next: Cursor = this.next ?? { number: yield* this.findNext(), ts: since }
+      const first = next.number
       const isKnown = (number: number) => known.find((object) => object.number === number)
       // If polling has already fetched all needed objects, use them directly. That avoids the log reader, which lists
       // the archive.
-      const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - next) }, (_, i) =>
-        isKnown(next + i)
+      const polled = Array.from({ length: Math.min(known.length + 1, last.number + 1 - first) }, (_, i) =>
+        isKnown(first + i)
       )
       const read = polled.includes(undefined)
-        ? yield* openLogReader(archive, next, last, { known })
+        ? yield* openLogReader(archive, first, last, { known })
         : Effect.sync(() => polled.shift()!)
       const whole = new Map<string, Item>()
       let partial: ReadonlyArray<LogChange> = []
       let bytes = 0
-      const write = Effect.suspend(() => {
+      const write = Effect.gen({ self: this }, function* () {
         const items = [...whole.values()]
         whole.clear()
         bytes = 0
-        return items.length === 0
-          ? Effect.void
-          : this.applying(timeline, endpoint.data.kindsFor(["txn"])[0]!.write(items))
+        if (items.length > 0) yield* this.applying(timeline, endpoint.data.kindsFor(["txn"])[0]!.write(items))
+        this.next = next
       })
-      for (let [number, reached] = [next, since]; number <= last.number; number++) {
-        const { changes, from, to } = yield* read
-        if (from > reached && from < ts) return false
-        if (from > reached || from > ts) break
-        if (to > reached) reached = to
+      let { previous } = next
+      if (first === last.number + 1 && previous !== last.sha256) return false
+      for (let number = first; number <= last.number; number++) {
+        const object = yield* read
+        const { changes, from, sha256, to } = object
+        const isReplaced = [start, last].some((head) => head.number === number && head.sha256 !== sha256)
+        if (isReplaced || object.previous !== (previous ?? object.previous)) return false
+        previous = sha256
+        if (from > next.ts && from < ts) return false
+        if (from > next.ts || from > ts) break
+        // Write the earlier objects only now that this object has confirmed them.
+        if (partial.length > 0 || bytes >= this.stepBytes) yield* write
         const all = partial.concat(changes)
         partial = all.filter(({ commitTs }) => commitTs > to)
         for (const change of all) {
@@ -261,14 +312,11 @@ export class Follower {
           whole.set(mapKey(change.key), { key: change.key, value: change.value, expiresAt: 0 })
           bytes += encodedBytesOf(change)
         }
-        if (partial.length === 0) next = number + 1
-        if (partial.length > 0 || bytes >= appliedBytesMax) yield* write
+        if (partial.length === 0) next = { number: number + 1, previous, ts: next.ts }
+        if (to > next.ts) next = { ...next, ts: to }
       }
+      if (ts > next.ts) next = { ...next, ts }
       yield* write
-      this.next = next
-      // Advance the position now. If the caller's next step fails and is retried, the objects that were already applied
-      // must not look like a gap.
-      this.position = { ...this.position, ts: ts > since ? ts : since }
       return true
     },
     Effect.scoped
@@ -300,7 +348,7 @@ export class Follower {
 
   private readonly moveTo = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const cleanTs = yield* this.parts.endpoint.data.timestamp
-    this.position = { ts: newestTsOf(timeline), number: timeline.last.number, cleanTs }
+    this.position = { ts: newestTsOf(timeline), number: timeline.last.number, sha256: timeline.last.sha256, cleanTs }
     this.reached = timeline
     yield* this.save(timeline)
   })

@@ -10,6 +10,10 @@ const Position = Schema.Struct({
   ts: Schema.BigIntFromString,
   /** The number of a log object whose timeline can restore that state, or 0 for the empty state. */
   number: Schema.Int,
+  /** The checksum of that object. A restore and release 0.12 do not record it. */
+  sha256: Schema.optionalKey(Schema.String),
+  /** True from the start of a comparison with the archive until its end. The keys may be a mix of two states meanwhile. */
+  isMixed: Schema.optionalKey(Schema.Boolean),
   /**
    * A timestamp of this database at which it had exactly the archive's state. If it is absent, unsent writes can be
    * found only by comparing all keys.

@@ -8,19 +8,20 @@ import { Effect, Latch, Result } from "effect"
 import { isDamage } from "../common/BackupError.ts"
 import { damagePauseMs, damageProblem, isDamageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { holdsDurably } from "../log/Holder.ts"
-import type { LogHead, LogObject } from "../log/LogObject.ts"
-import { checkSuccessor, readSingleObject } from "../log/readLog.ts"
-import { readTimeline, readTimelineAt, restorableOf, type Timeline } from "../log/Timeline.ts"
+import type { LogHead } from "../log/LogObject.ts"
+import { readTimelineAt, restorableOf, type Timeline } from "../log/Timeline.ts"
 import type { BackupStatus } from "../writer/BackupStatus.ts"
 import { forgetLog, readMarks } from "../writer/marks.ts"
 import type { Takeover } from "../writer/TenureHooks.ts"
 import { contentOf } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
+import { chooseMove, isFree, isOutranked, type Situation } from "./chooseMove.ts"
 import { Follower, isLostObject, newestTsOf } from "./Follower.ts"
 import { type HandoverParts, waitBecause } from "./HandoverParts.ts"
 import type { HandoverRecord, Position } from "./HandoverRecord.ts"
-import { hasLogObject, lowestRank, requestName, sendRequest } from "./requests.ts"
-import { awayMs, pollEveryMs, silenceMsMax } from "./timing.ts"
+import { LogPoller } from "./LogPoller.ts"
+import { requestName, sendRequest } from "./requests.ts"
+import { aliveMs, pollEveryMs } from "./timing.ts"
 
 const urgentPollMs = 100
 /**
@@ -29,11 +30,6 @@ const urgentPollMs = 100
  */
 const demandMs = 1_500
 /**
- * A newer holder counts as alive for this long after its last log object, and writes are refused at once meanwhile.
- * After that time, a write sends a request and waits for the answer.
- */
-const aliveMs = 3_000
-/**
  * A write is refused only if the last poll is at most this old. After an older poll, the holder may have closed
  * meanwhile.
  */
@@ -41,21 +37,10 @@ const freshMs = 200
 /** The status shows the last refusal for this long. */
 const refusalShownMs = 60_000
 /**
- * The maximum number of new log objects that a poll reads one by one. A standby that is further behind lists the log
- * instead, because its objects may have been merged.
- */
-const polledObjectsMax = 4
-const pollGapMsMax = 5_000
-/**
  * If a catch-up took longer than this, the standby still counts as lagging, because the archive may have received many
  * changes meanwhile.
  */
 const behindMsMax = 250
-/**
- * Background work checks whether the holder is alive only after the log has not grown for this long, because each check
- * costs two uploads.
- */
-const quietMs = 5_000
 /** The status reports no lag while the last successful poll is more recent than this. */
 const onTimeMs = 2 * pollEveryMs
 const never = Number.NEGATIVE_INFINITY
@@ -94,14 +79,14 @@ export class Standby {
   private readonly parts: HandoverParts
   private readonly record: HandoverRecord | undefined
   private readonly release: Timeline | undefined
+  private readonly poller: LogPoller
   private readonly wanted = Latch.makeUnsafe(false)
   private follower: Follower | undefined
-  private timeline: Timeline | undefined
   /** The cluster id of the database that wrote the archive before this one was opened. */
   private predecessor: string | undefined
   /** Why the last attempt to follow the log has failed. */
   problem: string | undefined
-  private sentRequest: string | undefined
+  private sentRequest: { readonly name: string; readonly demand: Situation["demand"] } | undefined
   /**
    * True if a user has restored the database to an earlier time, or has written to it since its restore. It then does
    * not follow the log, which would undo that.
@@ -109,24 +94,13 @@ export class Standby {
   isDiverged: boolean
   /** The number of a log object that is known to exist, and that a transaction is waiting for. */
   private neededNumber = 0
-  private hasSentRank = false
   private isClosing = false
   private hasConditions: boolean
-  private hasFailed = false
-  /**
-   * True if the log grows faster than its objects can be read one by one, as it can with a durable holder. The next
-   * poll then lists the log.
-   */
-  private isLogBusy = false
   private demandAtMs = never
   private backgroundAtMs = never
   /** The last time at which the database is known to have had everything that the archive had. */
   private currentAtMs: number
-  private objectAtMs = never
   private refusedAtMs = never
-  private polledAtMs: number
-  /** How long polls have succeeded without finding a new log object, since the last request or object. */
-  private silentMs = 0
   /** How long the last poll and its catch-up took. */
   private behindMs = 0
 
@@ -141,12 +115,10 @@ export class Standby {
     this.isDiverged = past.wasRefused && record?.restored !== undefined
     this.hasConditions = past.hasHeld
     this.release = past.release
-    this.timeline = past.release
+    this.poller = new LogPoller(parts, past.release)
     this.appliedNumber = past.release?.last.number
-    this.polledAtMs = parts.nowMs()
     this.currentAtMs = parts.nowMs()
     if (past.hasHeld) this.predecessor = String(parts.endpoint.clusterId)
-    if (past.release !== undefined) this.objectAtMs = parts.nowMs()
   }
 
   admit(): Obstacle {
@@ -155,7 +127,7 @@ export class Standby {
     this.demandAtMs = nowMs()
     if (!hasDemand) this.wanted.openUnsafe()
     if (this.problem !== undefined && isDamageProblem(this.problem)) return { isFinal: true, message: this.problem }
-    const refusal = nowMs() - this.polledAtMs <= freshMs ? this.refusal(aliveMs) : undefined
+    const refusal = nowMs() - this.poller.polledAtMs <= freshMs ? this.refusal(aliveMs) : undefined
     if (refusal !== undefined) {
       this.refusedAtMs = nowMs()
       return { isFinal: true, message: refusal }
@@ -237,7 +209,7 @@ export class Standby {
         return { timeline: undefined }
       }
       this.problem = Result.isFailure(result) ? result.failure.message : undefined
-      this.hasFailed = Result.isFailure(result)
+      if (Result.isFailure(result)) this.poller.onFailure()
       const damage = Result.isFailure(result) ? storeDamageIn(result.failure) : undefined
       damagedRounds = damage === undefined ? 0 : damagedRounds + 1
       if (damage !== undefined) {
@@ -258,8 +230,12 @@ export class Standby {
     return this.hasDemand || (!this.isDiverged && this.parts.nowMs() - this.backgroundAtMs < demandMs)
   }
 
-  private isOutranked({ holder, number }: LogHead): boolean {
-    return holder !== undefined && holder.rank > (this.isDiverged ? lowestRank : this.parts.rankAt(number))
+  private get timeline(): Timeline | undefined {
+    return this.poller.timeline
+  }
+
+  private ranksAt({ holder, number }: LogHead) {
+    return { holder, isDiverged: this.isDiverged, rank: this.parts.rankAt(number) }
   }
 
   /**
@@ -277,7 +253,7 @@ export class Standby {
     if (this.isReplacedForGood(last)) {
       return `this database accepts no writes, because a database that cannot hand it back has taken over the archive ${archive.name}. Write to that one, or stop it and open this one again`
     }
-    if (!this.isOutranked(last) || nowMs() - this.objectAtMs >= objectAgeMsMax) return undefined
+    if (!isOutranked(this.ranksAt(last)) || nowMs() - this.poller.objectAtMs >= objectAgeMsMax) return undefined
     if (this.isDiverged) return this.divergence("another database holds", "Stop that database")
     return `this database accepts no writes while a newer one holds the archive ${archive.name}. Write to the newer database, or stop it`
   }
@@ -293,8 +269,11 @@ export class Standby {
     const { archive, endpoint, nowMs, rankAt } = this.parts
     const log = this.timeline?.last.log ?? this.record?.log
     const beganMs = nowMs()
-    const timeline = yield* this.poll()
-    const rank = rankAt(timeline?.last.number ?? 0)
+    const { poller } = this
+    const timeline = yield* poller.poll(this.neededNumber)
+    this.predecessor ??= timeline?.last.cluster
+    // The first call fixes the rank, so make it as soon as the length of the log is known.
+    rankAt(timeline?.last.number ?? 0)
     if (timeline === undefined || (log !== undefined && timeline.last.log !== log)) return { timeline }
     const { last } = timeline
     // Do not follow the log after a release without a successor, as when the database closes. It then still counts as
@@ -333,12 +312,10 @@ export class Standby {
       this.appliedNumber = last.number
     }
     this.currentAtMs = beganMs
-    const isFree = last.holder?.isReleased === true && !this.isOutranked(last)
-    if (follower?.hasUnsent === true && !isFree && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
+    const ranks = this.ranksAt(last)
+    if (follower?.hasUnsent === true && !isFree(ranks) && (this.isClosing || this.refusal(aliveMs) !== undefined)) {
       yield* follower.setAside(timeline)
     }
-    // Do not request the archive while the lag is long and still shrinking. No database can write between the holder's
-    // release and the takeover, so the last catch-up should be short.
     const behindMs = nowMs() - beganMs
     const isGaining = behindMs > behindMsMax && (behindMs < this.behindMs || this.behindMs <= behindMsMax)
     this.behindMs = behindMs
@@ -352,67 +329,26 @@ export class Standby {
       if (unusable !== undefined) return { timeline, unusable }
       this.hasConditions = true
     }
-    const hasAsked = this.sentRequest === requestName(last)
-    const isSilent = this.silentMs >= silenceMsMax && (hasAsked || last.holder === undefined)
-    // A diverged copy takes a free archive without a waiting write only if it has never seen another holder write. A
-    // copy that is only read must not roll the archive back when the holder closes for a deploy.
-    const isReplacement = this.isDiverged && this.objectAtMs === never
-    const isVacant = isSilent || (isFree && (last.holder?.rank === "" || last.holder?.rank === rank))
-    const insists = this.hasDemand || (hasAsked && this.hasSentRank) || isReplacement
-    if (insists ? isFree || isSilent : isVacant && this.isWanted) {
+    const demand = this.hasDemand ? "write" : this.isWanted ? "background" : "none"
+    const move = chooseMove({
+      ...ranks,
+      demand,
+      asked: this.sentRequest?.name === requestName(last) ? this.sentRequest.demand : "none",
+      silentMs: poller.silentMs,
+      objectAgeMs: nowMs() - poller.objectAtMs,
+      isGaining
+    })
+    if (move.type === "claim") {
       const isFromSilent = last.holder?.isReleased !== true
       return { timeline, isFree: true, isFromSilent, ...(follower && { takeover: yield* follower.takeover(timeline) }) }
     }
-    const willDecline = this.isOutranked(last) || holdsDurably(last.holder)
-    const isAnswerKnown = nowMs() - this.objectAtMs < (this.hasDemand ? (willDecline ? aliveMs / 2 : 0) : quietMs)
-    if (this.isWanted && !hasAsked && !isAnswerKnown && !isGaining && last.holder !== undefined) {
-      this.hasSentRank = this.hasDemand
-      const sentRank = this.hasSentRank && !this.isDiverged ? rank : lowestRank
-      if (last.holder.isReleased !== true) yield* sendRequest(archive, last, sentRank)
-      this.sentRequest = requestName(last)
-      this.silentMs = 0
-      this.polledAtMs = nowMs()
+    if (move.type === "ask") {
+      if (last.holder?.isReleased !== true) yield* sendRequest(archive, last, move.rank)
+      this.sentRequest = { name: requestName(last), demand }
+      poller.onRequest()
     }
     return undefined
   })
-
-  private readonly poll = Effect.fnUntraced({ self: this }, function* () {
-    const { archive, nowMs } = this.parts
-    const before = this.timeline
-    const isRecent = before !== undefined && !this.hasFailed && nowMs() - this.polledAtMs < pollGapMsMax
-    const { neededNumber } = this
-    const polled = isRecent && !this.isLogBusy ? yield* this.readAfter(before) : undefined
-    // List the log if reading objects one by one did not reach the needed object. Such reading stops at an object that
-    // a merge has deleted.
-    const timeline = polled !== undefined && polled.last.number >= neededNumber ? polled : yield* readTimeline(archive)
-    this.isLogBusy = isRecent && (timeline?.last.number ?? 0) - before.last.number > polledObjectsMax
-    const isSame = timeline?.last.sha256 === before?.last.sha256
-    const gapMs = nowMs() - this.polledAtMs
-    // Restart the count after a long gap between polls, because an outage of the archive may have kept the holder from
-    // answering too.
-    this.silentMs = isSame && gapMs < awayMs ? this.silentMs + gapMs : 0
-    this.polledAtMs = nowMs()
-    if (isSame) return before
-    if (before !== undefined) this.objectAtMs = nowMs()
-    this.predecessor ??= timeline?.last.cluster
-    this.timeline = timeline
-    return timeline
-  })
-
-  private readonly readAfter = Effect.fnUntraced(
-    { self: this },
-    function* ({ bases, last }: Timeline): Effect.fn.Return<Timeline | undefined, WriterError> {
-      const { archive } = this.parts
-      const known: Array<LogObject> = []
-      while (yield* hasLogObject(archive, last.number + known.length + 1)) {
-        if (known.length === polledObjectsMax) return yield* readTimeline(archive)
-        const object = yield* readSingleObject(archive, last.number + known.length + 1)
-        yield* checkSuccessor(known.at(-1) ?? last, object)
-        known.push(object)
-      }
-      return { last: known.at(-1) ?? last, bases: known.findLast(({ catalog }) => catalog)?.catalog ?? bases, known }
-    }
-  )
 
   /**
    * Returns the position of the last log object that this database has created. A writer records its claim to a number

@@ -9,8 +9,8 @@ import { writeAll } from "../endpoint/clusterData.ts"
 import type { ArchivedState } from "./ArchivedState.ts"
 import { checkEveryMs } from "./timing.ts"
 
-/** Up to this size a standby applies changes in one transaction, so that its readers see all of them or none. */
-export const appliedBytesMax = 4 * 1_048_576
+/** Changes are written in transactions of about this size, unless they must appear together. */
+export const stepBytesDefault = 4 * 1_048_576
 
 /** Counts the keys for which the database differs from each of the given states. */
 export const countOwnKeys = Effect.fnUntraced(function* (
@@ -34,18 +34,34 @@ export const countOwnKeys = Effect.fnUntraced(function* (
   return count
 }, Effect.scoped)
 
-export const adoptTransactionalKeys = Effect.fnUntraced(function* ({ data }: BackupEndpoint, state: ArchivedState) {
+/** The memory that a key in a transaction needs besides its bytes, roughly. */
+const itemOverheadBytes = 200
+
+/**
+ * Writes the differences in one transaction if they fit into a step, or into `heldBytesMax` of memory. Otherwise writes
+ * them in steps.
+ */
+export const adoptTransactionalKeys = Effect.fnUntraced(function* (
+  { data }: BackupEndpoint,
+  state: ArchivedState,
+  {
+    heldBytesMax = 0,
+    stepBytes = stepBytesDefault
+  }: { readonly heldBytesMax?: number; readonly stepBytes?: number } = {}
+) {
   const txn = data.kindsFor(["txn"])[0]!
   const needed = changes<BaseError>(txn.pages(everything, yield* data.heldTimestamp(everything)), yield* state("txn"))
   const items: Array<Item> = []
   let bytes = 0
+  let isWhole = true
   for (let page = yield* needed; page !== undefined; page = yield* needed) {
     for (const item of page) {
       items.push(item)
       bytes += item.key.length + (item.value?.length ?? 0)
-      if (bytes < appliedBytesMax) continue
+      if (bytes < stepBytes || (isWhole && bytes + items.length * itemOverheadBytes < heldBytesMax)) continue
       yield* txn.write(items.splice(0))
       bytes = 0
+      isWhole = false
     }
   }
   yield* txn.write(items)

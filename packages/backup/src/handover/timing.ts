@@ -10,6 +10,11 @@ export const pollEveryMs = 1_000
  * timeout of a call, which is 15 s.
  */
 export const silenceMsMax = 8_000
+/**
+ * A newer holder counts as alive for this long after its last log object, and writes are refused at once meanwhile.
+ * After that time, a write sends a request and waits for the answer.
+ */
+export const aliveMs = 3_000
 /** A holder whose timers have not run for this long may have missed a request. */
 export const pauseMsMax = 2_500
 /** An archive that does not answer for this long counts as unreachable. */

@@ -10,7 +10,7 @@ import { Effect } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
 import { dateOf, datesOf, type Interval, isForgotten, timesOf } from "./calendar.ts"
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
-import { findLastNumber, logName, readLogObject } from "./readLog.ts"
+import { findLastNumber, logName, readChainObject, readLogObject } from "./readLog.ts"
 
 export const basesPrefix = "base/"
 export const basePrefix = (timestamp: bigint): string => `${basesPrefix}${timestamp}/`
@@ -71,7 +71,7 @@ const withCatalogCopy = Effect.fnUntraced(function* (
 
 /** Reads the timeline as it was when the log ended with the object `number`. */
 export const readTimelineAt = Effect.fnUntraced(function* (archive: Archive, number: number) {
-  const object = yield* readLogObject(archive, number)
+  const object = yield* readChainObject(archive, number)
   return yield* Effect.catchIf(withCatalog(archive, object), isDamage, (damage) =>
     withCatalogCopy(archive, object, damage)
   )

@@ -42,13 +42,13 @@ export const objectError = (archive: Archive, name: string, what: string): Backu
   new BackupError({ code: "damaged", message: `${name} in ${archive.name} ${what}` })
 
 /**
- * Reads an object, verifies its checksum, and decompresses its content. Fails if the object is missing, truncated or
- * modified.
+ * Reads an object, verifies its checksum, and decompresses its content. Returns undefined if the object is absent, and
+ * fails if it is truncated or modified.
  */
-export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: string) {
+export const readSealedIfPresent = Effect.fnUntraced(function* (archive: Archive, name: string) {
   const fail = (what: string) => objectError(archive, name, what)
   const bytes = yield* readWhole(archive, name)
-  if (bytes === undefined) return yield* fail("is missing")
+  if (bytes === undefined) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length - checksumBytes
   if (end < labelOffset) return yield* fail(`is truncated: it has only ${bytes.length} bytes`)
@@ -70,4 +70,8 @@ export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: s
     fail(`is damaged: ${why}`)
   )
   return { content, sha256 }
+})
+
+export const readSealed = Effect.fnUntraced(function* (archive: Archive, name: string) {
+  return (yield* readSealedIfPresent(archive, name)) ?? (yield* objectError(archive, name, "is missing"))
 })

@@ -6,7 +6,7 @@
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Result, Stream } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
-import { objectError, readSealed } from "./envelope.ts"
+import { objectError, readSealedIfPresent } from "./envelope.ts"
 import { decodeContent, type LogHead, type LogObject } from "./LogObject.ts"
 import { findMerged, listMerged, mergedObjectsMax, readMerged } from "./mergedObjects.ts"
 
@@ -99,19 +99,24 @@ export const findMissing = Effect.fnUntraced(function* (archive: Archive, first:
 })
 
 /**
- * Reads a single object. Fails if it is missing, truncated or modified, or if it is a copy of an object with another
- * number.
+ * Reads a single object, or returns undefined if it is absent. Fails if it is truncated or modified, or if it is a copy
+ * of an object with another number.
  */
-export const readSingleObject = Effect.fnUntraced(function* (
+export const readSingleIfPresent = Effect.fnUntraced(function* (
   archive: Archive,
   number: number
-): Effect.fn.Return<LogObject, BackupError | ArchiveError> {
+): Effect.fn.Return<LogObject | undefined, BackupError | ArchiveError> {
   const name = logName(number)
-  const { content, sha256 } = yield* readSealed(archive, name)
-  const object = decodeContent(content, sha256)
+  const sealed = yield* readSealedIfPresent(archive, name)
+  if (sealed === undefined) return undefined
+  const object = decodeContent(sealed.content, sealed.sha256)
   if (Result.isFailure(object)) return yield* objectError(archive, name, object.failure)
   if (object.success.number === number) return object.success
   return yield* objectError(archive, name, `was replaced by a copy of object ${object.success.number}`)
+})
+
+export const readSingleObject = Effect.fnUntraced(function* (archive: Archive, number: number) {
+  return (yield* readSingleIfPresent(archive, number)) ?? (yield* objectError(archive, logName(number), "is missing"))
 })
 
 /**
@@ -127,6 +132,19 @@ export const readLogObject = (archive: Archive, number: number): Effect.Effect<L
       return range === undefined ? yield* error : (yield* readMerged(archive, range))[number - range.first]!
     })
   )
+
+/**
+ * Like `readLogObject`, but does not mistake a stray for an object that was merged (writer/mergeBlock.ts). That costs a
+ * listing after the read. If the merged object is damaged, the single object is the only copy, and is returned.
+ */
+export const readChainObject = Effect.fnUntraced(function* (archive: Archive, number: number) {
+  const single = yield* Effect.result(readSingleObject(archive, number))
+  if (Result.isFailure(single) && !isDamage(single.failure)) return yield* single.failure
+  const [range] = yield* findMerged(archive, { first: number, last: number })
+  if (range === undefined) return yield* Effect.fromResult(single)
+  const merged = Effect.map(readMerged(archive, range), (objects) => objects[number - range.first]!)
+  return yield* Effect.catchIf(merged, isDamage, (error) => Effect.mapError(Effect.fromResult(single), () => error))
+})
 
 /** Fails unless `object` was written as the successor of exactly `previous`. */
 export const checkSuccessor = (previous: LogHead, object: LogHead): Effect.Effect<void, BackupError> => {

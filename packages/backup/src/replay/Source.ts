@@ -5,6 +5,7 @@
 import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
+import { withArchiveRetries } from "../base/BaseError.ts"
 import { rawCopyPrefix, rawTimestampOf, rawTimestampsOf, readRawCopy } from "../base/rawCopies.ts"
 import {
   type Base,
@@ -17,8 +18,10 @@ import {
 } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
+import { objectError } from "../log/envelope.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry, LogChange, LogHead, LogObject } from "../log/LogObject.ts"
+import { logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, type RestorePlan, restorableOf, restorableText, type Timeline } from "../log/Timeline.ts"
 import { type Damage, restorableDespite } from "./damage.ts"
 import { openLogReader, type ReadError } from "./LogReader.ts"
@@ -156,6 +159,21 @@ export interface Visited {
 }
 
 /**
+ * Fails if the object could be a stale writer's, because its successor does not confirm it and retention has freed its
+ * name. Only the last object of a restore needs this check, because the reader confirms all others.
+ */
+const checkRetained = Effect.fnUntraced(function* ({ archive }: Source, object: LogHead) {
+  const successor = yield* Effect.catchIf(
+    withArchiveRetries(readLogObject(archive, object.number + 1)),
+    (error) => isDamage(error) || error.reason === "wrong-key",
+    () => Effect.undefined
+  )
+  if (successor?.previous === object.sha256) return
+  const firstLog = (yield* findTimeline(archive))?.timeline.bases[0]?.firstLog ?? 0
+  if (object.number < firstLog) return yield* objectError(archive, logName(object.number), "was deleted")
+})
+
+/**
  * Calls `visit` for each log object from `first` on, until an object reaches the target timestamp. Changes at or before
  * the timestamp `after` are left out.
  */
@@ -181,6 +199,9 @@ export const walkLog = Effect.fnUntraced(function* <E>(
       Effect.catchIf(isDamage, (error) => skipDamage(source, nextObject, { number, before, error })),
       Effect.catch(explained(source, damage))
     )
+    if (object.to >= target && object.number < timeline.last.number) {
+      yield* Effect.catch(checkRetained(source, object), explained(source, damage))
+    }
     number = object.number
     before = object
     const changes = object.changes.filter(({ commitTs }) => commitTs > after && commitTs <= target)

@@ -14,6 +14,7 @@ import type { Handover } from "../handover/Handover.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import type { BackupStatus, WriterEvent } from "../writer/BackupStatus.ts"
 import { runWriter, type Writer } from "../writer/runWriter.ts"
+import type { Tuning } from "../writer/WriterState.ts"
 import { checkServer } from "./checkServer.ts"
 
 /**
@@ -56,6 +57,7 @@ export interface KeepOptions<R> extends Pick<BackupReport, "source" | "writer"> 
   readonly handover?: Handover | undefined
   readonly keepMs: number
   readonly intervalMs?: number | undefined
+  readonly tuning?: Tuning | undefined
   /**
    * True if flushes come from clients and nodes that have their own timeouts. A flush then stops the check of the
    * archive's server almost at once.
@@ -181,6 +183,7 @@ export const keepBackup = Effect.fnUntraced(function* <R>(
     }
     const endpoint = yield* options.connect
     const started = yield* (options.handover?.start ?? runWriter)(endpoint, server.archive, {
+      ...options.tuning,
       intervalMs,
       keepMs,
       onEvent,

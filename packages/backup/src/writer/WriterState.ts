@@ -38,6 +38,12 @@ export interface WriterOptions {
    * The number of log objects that are merged into one, at most `mergedObjectsMax`. The simulator needs a small number.
    */
   readonly objectsPerMerge?: number
+  /** Replaces `unmergedMsMin`. Tests set 0 to imitate release 0.12. */
+  readonly unmergedMs?: number
+  /** Replaces `heldBytesMax`, the size up to which a standby replaces its data in one transaction. */
+  readonly heldBytes?: number
+  /** Replaces `stepBytesDefault`, the size of the steps in which a standby writes. The simulator needs a small size. */
+  readonly stepBytes?: number
   /** The interval between two log objects. An object that is full is written sooner. */
   readonly intervalMs?: number | undefined
   /** Called when the state, the problem or the restorable times have changed. */
@@ -48,6 +54,9 @@ export interface WriterOptions {
   /** Set with the option `durable`. Commits wait at this barrier until the writer has sent them. */
   readonly barrier?: CommitBarrier | undefined
 }
+
+/** The limits that only tests change. */
+export type Tuning = Pick<WriterOptions, "baseEveryMs" | "heldBytes" | "objectsPerMerge" | "stepBytes" | "unmergedMs">
 
 /** The parts of the writer that fail and recover independently, the most important first. */
 const tasks = ["log", "feed", "base", "hold", "retention", "merge"] as const

@@ -3,7 +3,9 @@
  * derived from the archive alone, so a new container continues the work of its predecessor.
  */
 import { Effect, Option, Stream } from "effect"
+import { isDamage } from "../common/BackupError.ts"
 import { listMerged, mergedObjectsMax } from "../log/mergedObjects.ts"
+import { readLogObject } from "../log/readLog.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { checkCredentials, type MergeMemory, mergeBlock } from "./mergeBlock.ts"
 import { isFinal } from "./WriterError.ts"
@@ -13,6 +15,11 @@ import { isFinal } from "./WriterError.ts"
  * single objects there.
  */
 const newestObjects = 16
+/**
+ * A holder merges only objects that are at least this old, because a burst of durable commits could otherwise create and
+ * delete an object between two polls of a standby (handover/LogPoller.ts).
+ */
+export const unmergedMsMin = 6_000
 
 export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: WriterParts, log: LogAppender) {
   const size = state.options.objectsPerMerge ?? mergedObjectsMax
@@ -24,7 +31,25 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
   }
   const isDue = (): boolean => log.hasWritten && nextBlock().last + Math.min(size, newestObjects) <= log.last.number
   let created = 0
-  state.owesMerge = () => created === 0 && isDue()
+  let isTooNew = false
+  state.owesMerge = () => created === 0 && !isTooNew && isDue()
+
+  // Measure the age in the running time of the writers, which no clock can make too long. The object after the block
+  // was made when the whole block existed. If that object cannot be read, the block counts as new.
+  const awaitAge = Effect.fnUntraced(function* (after: number) {
+    const read = Effect.catchIf(
+      readLogObject(archive, after),
+      (error) => isDamage(error) || error.reason === "wrong-key",
+      () => Effect.succeed({ ranMs: log.ranMs })
+    )
+    const { ranMs = 0 } = yield* state.retrying("merge", read, isFinal)
+    const restMs = (state.options.unmergedMs ?? unmergedMsMin) - Math.max(0, log.ranMs - ranMs)
+    if (restMs <= 0) return
+    isTooNew = true
+    state.wake()
+    yield* Effect.sleep(restMs)
+    isTooNew = false
+  })
 
   const resume = Effect.gen(function* () {
     for (const from of [Math.max(0, log.last.number - 3 * size), 0]) {
@@ -41,6 +66,7 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
     state.wake()
     yield* state.waitUntil(isDue, Number.POSITIVE_INFINITY)
     const block = nextBlock()
+    if (state.options.tenure !== undefined) yield* awaitAge(block.last + 1)
     // Only warn if the merge is denied. Credentials may allow only the folders of bases and of single objects, and the
     // backup is complete without merged objects.
     const attempt = Effect.catchIf(

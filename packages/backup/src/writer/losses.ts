@@ -7,6 +7,7 @@ import { Effect, Stream } from "effect"
 import { manifestName } from "../base/Manifest.ts"
 import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { isDamage } from "../log/findTimeline.ts"
+import { hasBase, hasObject } from "../log/hasBase.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, currentBaseOf, endOf, type Timeline } from "../log/Timeline.ts"
@@ -30,24 +31,13 @@ export const isPresent = Effect.fnUntraced(function* (archive: Archive, { firstL
   )
 })
 
-const hasObject = (archive: Archive, name: string) =>
-  Effect.scoped(archive.read(name)).pipe(
-    Effect.map((content) => content !== undefined),
-    // An object that is damaged or has another encryption key still exists.
-    Effect.catchIf(
-      ({ reason }) => reason === "damaged" || reason === "wrong-key",
-      () => Effect.succeed(true)
-    )
-  )
-
 /**
  * A cheap check that the newest base and the log object `number` exist. It uses reads instead of listings, because S3
  * bills a listing like twelve reads.
  */
 export const looksIntact = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, number: number) {
   const base = currentBaseOf(timeline)
-  const hasBase = base === undefined || (yield* hasObject(archive, basePrefix(base.timestamp) + manifestName))
-  return hasBase && (yield* hasObject(archive, logName(number)))
+  return (base === undefined || (yield* hasBase(archive, base))) && (yield* hasObject(archive, logName(number)))
 })
 
 const hasNewestRawCopy = (archive: Archive, { raw, timestamp }: BaseEntry) => {
@@ -63,12 +53,12 @@ const hasNewestRawCopy = (archive: Archive, { raw, timestamp }: BaseEntry) => {
 export const checkTimeline = Effect.fnUntraced(function* (archive: Archive, timeline: Timeline, sinceNumber = 0) {
   const { catalogAt, number } = timeline.last
   const base = currentBaseOf(timeline)
-  const hasBase = base === undefined || ((yield* isPresent(archive, base)) && (yield* hasNewestRawCopy(archive, base)))
+  const hasFiles = base === undefined || ((yield* isPresent(archive, base)) && (yield* hasNewestRawCopy(archive, base)))
   const first = Math.max(base?.firstLog ?? catalogAt, sinceNumber, number - checkedObjectsMax + 1)
   const count = number - first + 1
   const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, first - 1), count + 1))
   if (found.some((other) => other > number)) return "continued"
-  return hasBase && (found.length === count || (yield* findMissing(archive, first, number)) > number)
+  return hasFiles && (found.length === count || (yield* findMissing(archive, first, number)) > number)
     ? "intact"
     : "damaged"
 })

@@ -117,7 +117,9 @@ export const sweep = Effect.fnUntraced(function* (
   const firstLog = sparedUntil > 0n ? 0 : (bases[0]?.firstLog ?? 0)
   const objects = Stream.takeWhile(listDeletable(archive), (number) => number < firstLog).pipe(Stream.map(logName))
   const merged = Stream.takeWhile(listMerged(archive, 0), (range) => range.last < firstLog).pipe(Stream.map(mergedName))
-  yield* deleteAll(archive, files.pipe(Stream.concat(objects), Stream.concat(merged)))
+  // Finish deleting the bases first. Readers conclude from a base that its log has no freed names (log/hasBase.ts).
+  yield* deleteAll(archive, files)
+  yield* deleteAll(archive, Stream.concat(objects, merged))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )

@@ -24,8 +24,8 @@ export const inHandovers: MutantsByName = {
   "successor-does-not-wait": {
     what: "a standby takes the archive without waiting for the answer to its request",
     workload: "deploys",
-    in: "Standby.step",
-    from: "this.silentMs >= silenceMsMax &&"
+    in: "chooseMove",
+    from: "silentMs >= silenceMsMax &&"
   },
   "successor-commits-stale-reads": {
     what: "a transaction that has read before the catch-up commits",
@@ -52,6 +52,40 @@ export const inHandovers: MutantsByName = {
     in: "Follower.setAside",
     from: "count > 0",
     to: "false"
+  },
+  "standby-stays-behind-a-merge": {
+    what: "a standby takes a merged object for the end of the log, and never lists the log",
+    workload: "standbys",
+    in: "LogPoller.poll",
+    from: "this.readsLeft === 0",
+    to: "false"
+  },
+  "holder-merges-between-two-polls": {
+    what: "a holder merges its newest objects before a standby can have seen them",
+    workload: "standbys",
+    in: "keepMerging",
+    from: "yield* Effect.sleep(restMs)"
+  },
+  "standby-applies-a-stray": {
+    what: "a standby takes a late upload under a freed name for a part of the chain",
+    workload: "standbys",
+    in: "LogPoller.readAfter",
+    from: "|| object.run !== run",
+    also: [{ in: "Follower.applyLog", from: "|| object.previous !== (previous ?? object.previous)" }]
+  },
+  "standby-repeats-its-steps": {
+    what: "a standby applies older objects again after a failure in a later step",
+    workload: "standbys",
+    in: "Follower.applyLog",
+    from: "this.next = next",
+    to: "if (next.ts >= ts) this.next = next"
+  },
+  "standby-compares-in-steps": {
+    what: "a standby that compares all keys shows a mix of two states",
+    workload: "standbys",
+    in: "adoptTransactionalKeys",
+    from: "let isWhole = true",
+    to: "let isWhole = false"
   },
   "first-crash-blocks-the-archive": {
     what: "no container starts after the first one was killed before its first base",

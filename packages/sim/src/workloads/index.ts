@@ -4,6 +4,7 @@ import type { Workload } from "../Workload.ts"
 import { backup } from "./backup/index.ts"
 import { clusterWorkloads } from "./clusterWorkloads.ts"
 import { deploys, durable } from "./deploys/index.ts"
+import { standbys } from "./deploys/standbys.ts"
 import { disturbedWorkloads } from "./disturbed/index.ts"
 import { embeddedWatch } from "./embeddedWatch.ts"
 import { feedHistory } from "./feedHistory.ts"
@@ -16,6 +17,7 @@ const plainWorkloads: ReadonlyArray<Workload> = [
   backup,
   deploys,
   durable,
+  standbys,
   embeddedWatch,
   feedHistory,
   recovery,
@@ -36,6 +38,7 @@ const withoutLate = [
   "recovery",
   "deploys",
   "durable",
+  "standbys",
   "embedded-watch"
 ]
 

@@ -32,6 +32,7 @@ const claims: ReadonlyArray<Claim> = [
   ["health", "health.system.test.ts", "runSeed(health, seed)"],
   ["embedded-watch", "seeds.system.test.ts", 'runSeed(workloadNamed("embedded-watch")'],
   ["deploys", "seeds.system.test.ts", 'runSeed(workloadNamed("deploys")'],
+  ["standbys", "seeds.system.test.ts", 'runSeed(workloadNamed("standbys")'],
   ["durable", "durable.test.ts", 'runSeed(workloadNamed("durable")']
 ]
 

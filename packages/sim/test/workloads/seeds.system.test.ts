@@ -26,6 +26,16 @@ test("deploys lose no write unseen, also when a container sets its unsent writes
   expect(copies).toBeGreaterThan(0)
 }, 120_000)
 
+test.each([1, 2])(
+  "standbys show whole transactions and catch up with seed %d",
+  (seed) => {
+    const { failure, counts } = runSeed(workloadNamed("standbys")!, seed)
+    expect(failure).toBeUndefined()
+    expect(counts["convergedRuns"]).toBe(1)
+  },
+  120_000
+)
+
 test.each([1, 2])("embedded watches miss no delayed write with seed %d", (seed) => {
   const { failure, counts } = runSeed(workloadNamed("embedded-watch")!, seed)
   expect(failure).toBeUndefined()

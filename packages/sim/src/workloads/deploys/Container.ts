@@ -3,7 +3,14 @@
  * program that writes to the store.
  */
 import { type Archive, ArchiveError, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
-import { type BackupEndpoint, embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import {
+  type BackupEndpoint,
+  embeddedEndpoint,
+  Handover,
+  keepBackup,
+  restoreIfEmpty,
+  type Tuning
+} from "@reefkv/backup/internal"
 import type { Clients } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
@@ -13,6 +20,7 @@ import { Effect, Option, Stream } from "effect"
 import type { Run } from "../../Run.ts"
 import { decodeUtf8 } from "../backup/Witness.ts"
 import { type Objects, start } from "../backup/Writers.ts"
+import { type Lateness, type StoredObjects, withLateRequests } from "./lateRequests.ts"
 
 /**
  * A write that was acknowledged to the program. An `order` increments a shared counter, and a `look` only reads the
@@ -36,6 +44,13 @@ export interface ContainerPlan {
   readonly lastStep?: number | undefined
   readonly faultRate: number
   readonly isDurable: boolean
+  /** The harder conditions of the workload `standbys`. */
+  readonly stress?: {
+    readonly objects: StoredObjects
+    readonly lateRate: number
+    readonly keepMs: number
+    readonly tuning: Tuning
+  }
 }
 
 export interface Span {
@@ -58,6 +73,8 @@ export class Container {
   readonly acknowledged: Array<Acknowledged> = []
   /** The keys of the writes that a read or a watch has returned. Only recorded with `durable`. */
   readonly shown = new Set<string>()
+  /** The keys of the orders in the container's last snapshot. Only recorded with `stress`. */
+  shownOrders: ReadonlySet<string> = new Set()
   readonly warnings: Array<string> = []
   /**
    * The periods in which the container was paused or cut off from the archive, possibly for so long that other
@@ -71,6 +88,7 @@ export class Container {
   private readonly plan: ContainerPlan
   private readonly rng: Rng
   private readonly connection: MemoryArchive
+  private readonly lateness: Lateness | undefined
   private steps = 0
   /** While true, the container's uploads reach the archive, but the answers are lost. */
   private isDeaf = false
@@ -89,6 +107,12 @@ export class Container {
       lateMsMax: plan.isDurable ? 20_000 : 1_000
     }
     this.connection = makeMemoryArchive({ objects, ...faults, delayMsMax: this.rng.pick([1, 20]) })
+    this.lateness = plan.stress && {
+      rate: plan.stress.lateRate,
+      isLogSlow: false,
+      rng: run.world.rng(`network of ${name}`),
+      onSlow: (ms) => this.absences.push({ fromMs: run.world.nowMs, toMs: run.world.nowMs + ms, isCut: true })
+    }
     start(this.host, Effect.provideService(this.open(), LoadedMemoryEngine, memoryEngine), () => {
       this.isOpen = true
     })
@@ -98,6 +122,22 @@ export class Container {
     if (this.host.phase === "down") return
     this.killedAtMs = this.run.world.nowMs
     this.host.kill()
+  }
+
+  /** Makes the uploads of log objects slow for `ms`, so that another container can win their names. */
+  slowLogFor(ms: number): void {
+    const { lateness, run } = this
+    if (lateness === undefined) return
+    lateness.isLogSlow = true
+    run.world.after(ms, run.cluster.clients, () => {
+      lateness.isLogSlow = false
+    })
+  }
+
+  /** Ends the random faults. Requests that are already in the network still land. */
+  endFaults(): void {
+    Object.assign(this.connection.faults, { failureRate: 0, lostAnswerRate: 0, lateRate: 0 })
+    if (this.lateness !== undefined) this.lateness.rate = 0
   }
 
   /**
@@ -130,7 +170,10 @@ export class Container {
   })
 
   private readonly open = Effect.fnUntraced({ self: this }, function* () {
-    const { connection, host, step } = this
+    const { host, lateness, run, step } = this
+    const { stress } = this.plan
+    const connection =
+      stress && lateness ? withLateRequests(run, stress.objects, this.connection, lateness) : this.connection
     const create: Archive["create"] = (name, content) =>
       step.pipe(
         Effect.andThen(connection.create(name, content)),
@@ -149,7 +192,16 @@ export class Container {
       Effect.flatMap((own) => embeddedEndpoint(own, clients.embedded)),
       Effect.map((endpoint) => withLateFeed(endpoint, feedDelayMs))
     )
-    yield* restoreIfEmpty(yield* connect, archive, {})
+    // Under stress, a start can fail for good reasons, as when retention deletes the base during its restore.
+    yield* Effect.catchIf(
+      restoreIfEmpty(yield* connect, archive, {}),
+      () => stress !== undefined,
+      ({ message }) =>
+        Effect.andThen(
+          Effect.sync(() => this.giveUp(message)),
+          Effect.never
+        )
+    )
     gate.guard()
     const handover = new Handover({
       gate,
@@ -159,18 +211,47 @@ export class Container {
     })
     yield* gate.control(handover)
     const kept = yield* keepBackup({
-      ...{ archive, connect, handover, keepMs: 3_600_000, source: "option", writer: host.name },
+      ...{ archive, connect, handover, keepMs: stress?.keepMs ?? 3_600_000, source: "option", writer: host.name },
+      tuning: stress?.tuning,
       onNotice: ({ isWarning, message }) => {
         host.world.log(`${host.name}: ${message}`)
         if (isWarning) this.warnings.push(message)
       }
     })
-    yield* Effect.addFinalizer(() => Effect.map(kept.finish, (why) => why && host.world.fail(`${host.name}: ${why}`)))
-    if (this.plan.isDurable) yield* Effect.forkScoped(this.keepReading(clients))
+    yield* Effect.addFinalizer(() => Effect.map(kept.finish, (why) => why && this.giveUp(why)))
+    if (stress !== undefined) yield* Effect.forkScoped(this.keepCheckingOrders(clients))
+    else if (this.plan.isDurable) yield* Effect.forkScoped(this.keepReading(clients))
     if (Number.isFinite(this.plan.quietMs)) {
-      for (const kind of ["order", "look", "raw"] as const) yield* Effect.forkScoped(this.keepWriting(clients, kind))
+      const kinds =
+        stress !== undefined && this.plan.isDurable ? (["order"] as const) : (["order", "look", "raw"] as const)
+      for (const kind of kinds) yield* Effect.forkScoped(this.keepWriting(clients, kind))
     }
   })
+
+  /** Only a container with faults under stress may fail to start or to close. It then counts as killed. */
+  private giveUp(why: string): void {
+    const { host, lateness, run } = this
+    const hasFaults = this.absences.length > 0 || this.connection.faults.failureRate > 0
+    if (lateness === undefined || !(hasFaults || this.plan.faultRate > 0)) run.world.fail(`${host.name}: ${why}`)
+    run.world.log(`${host.name} gives up: ${why}`)
+    this.kill()
+  }
+
+  /** Each order increments the counter, so a snapshot with whole transactions has as many orders as the counter says. */
+  private keepCheckingOrders({ txn }: Clients): Effect.Effect<unknown> {
+    const check = Effect.gen({ self: this }, function* () {
+      const snapshot = txn.snapshot()
+      const stored = yield* snapshot.get("counter")
+      const counter = stored === undefined ? 0 : Number(decodeUtf8(stored))
+      const orders = yield* Stream.runCollect(snapshot.scan({ start: "order/", end: "order0" }))
+      this.shownOrders = new Set(orders.map(([key]) => decodeUtf8(key)))
+      if (this.plan.isDurable) for (const key of this.shownOrders) this.shown.add(key)
+      if (orders.length === counter) return
+      this.run.world.fail(`${this.host.name} shows the counter ${counter} with ${orders.length} orders`)
+    })
+    // Ignore failed reads, because they show nothing. The check of convergence notices if they keep failing.
+    return Effect.forever(Effect.delay(Effect.ignore(check), 500))
+  }
 
   private keepReading({ txn }: Clients): Effect.Effect<unknown> {
     const note = (value: Uint8Array | undefined) => Effect.sync(() => value && this.shown.add(decodeUtf8(value)))
@@ -215,7 +296,8 @@ export class Container {
         const counter = Option.getOrUndefined(yield* Effect.option(write))
         if (counter !== undefined) this.acknowledged.push({ kind, key, counter, begunMs, atMs: run.world.nowMs })
         run.count(counter === undefined ? "refusedWrites" : "acknowledgedWrites")
-        yield* Effect.sleep(rng.double() * (kind === "order" ? 500 : 1_500))
+        const isInBurst = plan.stress !== undefined && kind === "order" && counter !== undefined && counter % 32 < 12
+        if (!isInBurst) yield* Effect.sleep(rng.double() * (kind === "order" ? 500 : 1_500))
       }
     }
   )

@@ -1,0 +1,57 @@
+/** Decides whether a standby that has caught up takes the archive, asks its holder for it, or waits. */
+import { type Holder, holdsDurably } from "../log/Holder.ts"
+import { lowestRank } from "./requests.ts"
+import { aliveMs, silenceMsMax } from "./timing.ts"
+
+/**
+ * Background work checks whether the holder is alive only after the log has not grown for this long, because each check
+ * costs two uploads.
+ */
+const quietMs = 5_000
+
+export interface Situation {
+  /** The holder in the last log object. Undefined if its writer does not take part in handovers. */
+  readonly holder: Holder | undefined
+  /** The standby's own rank. */
+  readonly rank: string
+  /** See `Standby.isDiverged`. */
+  readonly isDiverged: boolean
+  /** What waits for the archive: a write of the program, or only background work. */
+  readonly demand: "write" | "background" | "none"
+  /** The kind of demand for which the standby has sent a request in the current handover round. */
+  readonly asked: "write" | "background" | "none"
+  /** See `LogPoller.silentMs`. */
+  readonly silentMs: number
+  /** The time since the standby has seen the log grow. It is infinite if the standby has never seen that. */
+  readonly objectAgeMs: number
+  /** True while the standby's lag is long and still shrinking. */
+  readonly isGaining: boolean
+}
+
+export type Move = { readonly type: "claim" | "wait" } | { readonly type: "ask"; readonly rank: string }
+
+type Ranks = Pick<Situation, "holder" | "isDiverged" | "rank">
+
+export const isOutranked = ({ holder, isDiverged, rank }: Ranks): boolean =>
+  holder !== undefined && holder.rank > (isDiverged ? lowestRank : rank)
+
+/** True if the holder has released the archive, and not to a newer database than this one. */
+export const isFree = (ranks: Ranks): boolean => ranks.holder?.isReleased === true && !isOutranked(ranks)
+
+export const chooseMove = (situation: Situation): Move => {
+  const { asked, demand, holder, isDiverged, isGaining, objectAgeMs, rank, silentMs } = situation
+  const isSilent = silentMs >= silenceMsMax && (asked !== "none" || holder === undefined)
+  // A diverged copy takes a free archive without a waiting write only if it has never seen another holder write. A
+  // copy that is only read must not roll the archive back when the holder closes for a deploy.
+  const isReplacement = isDiverged && objectAgeMs === Number.POSITIVE_INFINITY
+  const isVacant = isSilent || (isFree(situation) && (holder?.rank === "" || holder?.rank === rank))
+  const insists = demand === "write" || asked === "write" || isReplacement
+  if (insists ? isFree(situation) || isSilent : isVacant && demand !== "none") return { type: "claim" }
+  // Do not ask while the standby is gaining. No database can write between the holder's release and the takeover, so
+  // the last catch-up should be short.
+  if (demand === "none" || asked !== "none" || isGaining || holder === undefined) return { type: "wait" }
+  const willDecline = isOutranked(situation) || holdsDurably(holder)
+  const isAnswerKnown = objectAgeMs < (demand === "write" ? (willDecline ? aliveMs / 2 : 0) : quietMs)
+  if (isAnswerKnown) return { type: "wait" }
+  return { type: "ask", rank: demand === "write" && !isDiverged ? rank : lowestRank }
+}
