@@ -42,8 +42,8 @@ const outcomeOf = (change: Deploy["change"], db: Database) =>
     (error) => error
   )
 
-/** A process that stands still after its transaction number `step`. `before` runs ahead of each transaction up to it. */
-const stoppable = (world: VirtualStore, step: number, before = async () => {}) => {
+/** A process that stands still after its transaction number `step`. `before` runs ahead of each transaction. */
+const stoppable = (world: VirtualStore, step: number, before: (isEarly: boolean) => unknown) => {
   const [stopped, resumed] = [Promise.withResolvers<true>(), Promise.withResolvers<boolean>()]
   let count = 0
   const gate = async () => {
@@ -51,7 +51,7 @@ const stoppable = (world: VirtualStore, step: number, before = async () => {}) =
   }
   const transaction = async (...args) => {
     await gate()
-    if (count < step) await before()
+    await before(count < step)
     const result = await world.store.transaction(...args)
     if (++count === step) stopped.resolve(true)
     await gate()
@@ -82,11 +82,11 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const compare = async (table, { searched, unique }: Running, where: string): Promise<Array<string>> => {
     const rows = await table.list().toArray()
     const found: Array<string> = []
+    const valuesOf = (field: string) => new Set(rows.map(([, row]) => row[field]))
+    for (const field of unique) if (valuesOf(field).size < rows.length) found.push(`duplicate ${field}`)
     for (const field of searched) {
-      const values = rows.map(([, row]) => row[field])
-      if (unique.includes(field) && new Set(values).size < values.length) found.push(`duplicate ${field}`)
       const pairs = (all) => `${all.map(([[id], row]) => `${id}=${row[field]}`).sort()}`
-      const hits = await Promise.all([...new Set(values)].map((value) => table.by(field, value).toArray()))
+      const hits = await Promise.all([...valuesOf(field)].map((value) => table.by(field, value).toArray()))
       if (pairs(hits.flat()) !== pairs(rows)) found.push(`wrong search by ${field} ${where}`)
     }
     return found
@@ -111,6 +111,15 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
     const { db, definition } = anyProgram()
     await attempt(db.in(definition).deleteMany([[lastKey - random(4)], [lastKey - random(4)]]))
     if (random(4) === 0) await attempt(db.in(definition).update(random(expiring), (row) => row))
+  }
+
+  /** Tries a value of the first rows in both fields. Those rows are the last to keep the old form. */
+  const probe = async () => {
+    const [one, key, value] = [running.at(-1), ++lastKey, random(2) * firstRows + random(expiring)]
+    const table = one.db.in(one.definition)
+    await attempt(table.insert(key, anyRow(one, value, value)))
+    for (const fault of (await attempt(compare(table, { ...one, searched: [] }, ""))) ?? []) faults.add(fault)
+    await attempt(table.delete(key))
   }
 
   /** Begins a transaction, and returns the function that lets it write and commit. */
@@ -150,7 +159,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const [oldest] = running
   const firstRow = deploy.firstRow ?? oldest.row
   // The order of the values differs from that of the keys, so that a rewrite in either direction meets its neighbours.
-  for (const [key, a] of [1, 0, 2].entries()) await oldest.db.in(oldest.definition).put(key, firstRow(a, key))
+  for (const [key, a] of [1, 0, 2].entries()) await oldest.db.in(oldest.definition).put(key, firstRow(a, firstRows + key))
   await oldest.db.in(oldest.definition).put(expiring, firstRow(expiring, expiring))
   const refusal = deploy.prepare && (await outcomeOf(deploy.prepare, world.process({ leaseMs })))
   if (refusal !== undefined) return { faults: [`preparation: ${refusal.reason ?? refusal}`], isReached: false }
@@ -172,7 +181,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   // One program reads the shape just before each step, so that it relies on the old shape for as long as it may.
   const lagging = anyProgram()
   const readShape = () => attempt(lagging.db.in(lagging.definition).delete(-1))
-  const operator = stoppable(world, step, readShape)
+  const operator = stoppable(world, step, (isEarly) => (isEarly ? readShape() : probe()))
   const changing = outcomeOf(deploy.change, operator.db)
   const isReached = await Promise.race([operator.stopped, changing.then(() => false)])
   if (accident === "kill") operator.end(false)
@@ -181,7 +190,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   await pause([leaseMs / 2, 3 * leaseMs, lockMs][random(3)])
   await round()
 
-  const rival = deploy.rival && stoppable(world, 1 + random(16))
+  const rival = deploy.rival && stoppable(world, 1 + random(16), (isEarly) => isEarly || probe())
   const rivalling = rival && outcomeOf(deploy.rival, rival.db)
   if (rival) await Promise.race([rival.stopped, rivalling, pause(2 * lockMs)])
   operator.end(true)

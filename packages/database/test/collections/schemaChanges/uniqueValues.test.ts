@@ -9,7 +9,8 @@ let db: Database
 beforeEach(async () => {
   world = await virtualStore()
   db = world.process()
-  // The first deletion of expired rows is over, and the next is far away.
+  // Let the first deletion of expired rows pass, which follows the first write. The next is far away.
+  await db.in(collection("other", { key: [Number], value: unchecked() })).put(1, 1, { ttl: "1ms" })
   await world.clock.pause(1_000)
 })
 afterEach(() => world.close())
@@ -209,12 +210,12 @@ describe("a row that a transaction renews after it has expired", () => {
   })
 
   test("does not return beside a row that has taken its value in another index", async () => {
-    await db.in(first).put(1, { a: "x" }, { ttl: "10ms" })
+    await db.in(first).put(1, { a: "x" }, { ttl: "3s" })
     const finish = await begin(renamed, (table) => table.expire(1, "1h"))
-    await world.clock.pause(20)
     let isRenewed: boolean | undefined
     await watched(async ({ downgradingTo, migrations }) => {
       if (migrations === 0 || downgradingTo !== undefined || isRenewed !== undefined) return
+      await world.clock.pause(3_000)
       await world.process().in(renamed).insert(2, { b: "x" })
       isRenewed = await finish()
     }).upgrade(renamed)
