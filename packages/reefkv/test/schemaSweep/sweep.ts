@@ -159,7 +159,8 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const [oldest] = running
   const firstRow = deploy.firstRow ?? oldest.row
   // The order of the values differs from that of the keys, so that a rewrite in either direction meets its neighbours.
-  for (const [key, a] of [1, 0, 2].entries()) await oldest.db.in(oldest.definition).put(key, firstRow(a, firstRows + key))
+  for (const [key, a] of [1, 0, 2].entries())
+    await oldest.db.in(oldest.definition).put(key, firstRow(a, firstRows + key))
   await oldest.db.in(oldest.definition).put(expiring, firstRow(expiring, expiring))
   const refusal = deploy.prepare && (await outcomeOf(deploy.prepare, world.process({ leaseMs })))
   if (refusal !== undefined) return { faults: [`preparation: ${refusal.reason ?? refusal}`], isReached: false }

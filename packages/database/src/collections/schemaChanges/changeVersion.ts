@@ -5,7 +5,7 @@
  * The invariant: rows of two forms exist only while every program that can commit knows both forms, and looks for its
  * unique values in both (uniqueAcrossVersions.ts). So an upgrade locks the older programs out one lease before the
  * first row in the new form, and a downgrade admits them only after the last such row is gone. An upgrade pays for that
- * with one more lease and a second dry run.
+ * with a second dry run.
  */
 
 import type { ByteStore } from "@reefkv/client/facade"
@@ -113,7 +113,6 @@ export const upgrade = async (indexer: Indexer, definition: AnyCollection): Prom
       ),
       upgradingFrom: Math.min(writtenVersionOf(shape), shape.upgradingFrom ?? migrations.length)
     }))
-    await outlastLease(work)
     // If the rows in the old form do not fit an index, the backfill removes that index, and `indexer.complete` adds it
     // again below.
     await backfill(work, collection, (shape, { field }) => !suspendedIn(shape).includes(field))

@@ -2,7 +2,7 @@
  * The intended differences from a release. Keep each entry as narrow as its reason. Every run includes its example, and
  * fails if that no longer shows the difference.
  */
-import type { Difference } from "./differences.ts"
+import { type Difference, withoutCounter } from "./differences.ts"
 import type { Step } from "./Trace.ts"
 
 export interface Accepted {
@@ -116,6 +116,28 @@ const lateWrite: Accepted = {
     difference.step === "transaction: used after its end" && isNewEvent(difference, "task-not-awaited")
 }
 
+const lockOutStep: Accepted = {
+  reason: "An upgrade locks the older program out in a step of its own, so the shape counts one more change.",
+  example: "deploys/zod/1",
+  covers: ({ at, context: { previousStep, step }, previous, today }) => {
+    const others = (previous === "" ? previousStep : step)?.stored ?? []
+    return at === "stored" && others.map(withoutCounter).includes(withoutCounter(previous || today))
+  }
+}
+
+const expiredRows: Accepted = {
+  reason:
+    "A rewrite for a migration, and the check of a unique value across versions, delete the expired rows they meet.",
+  example: "deploys/zod/0",
+  covers: ({ at, context: { previousStep, step }, today, traits }) =>
+    at === "stored" &&
+    today.endsWith(" = deleted") &&
+    traits.some((trait) => /rename|migration|computed value/.test(trait)) &&
+    step.stored.some((line) => /^\["", 2, .* = deleted$/.test(line) && !previousStep.stored.includes(line))
+}
+
+const schemaChanges = [lockOutStep, expiredRows]
+
 const from09: ReadonlyArray<Accepted> = [
   lateWrite,
   {
@@ -142,8 +164,8 @@ const from012: ReadonlyArray<Accepted> = [
 
 /** By the previous release. */
 export const accepted: Readonly<Record<string, ReadonlyArray<Accepted>>> = {
-  "0.7": [...from07, lateWrite],
-  "0.8": [...from08, lateWrite],
-  "0.9": from09,
-  "0.12": from012
+  "0.7": [...from07, lateWrite, lockOutStep, { ...expiredRows, example: "deploys/zod/8" }],
+  "0.8": [...from08, lateWrite, ...schemaChanges],
+  "0.9": [...from09, ...schemaChanges],
+  "0.12": [...from012, ...schemaChanges]
 }
