@@ -46,9 +46,11 @@ export const raiseTimestamps = Effect.fnUntraced(function* (
   target: TimeOfTarget,
   above: bigint
 ): Effect.fn.Return<void, BackupError | KvError> {
+  let waitedMs = 0
   for (let now = yield* target.timestamp; now <= above; now = yield* target.timestamp) {
     const gapMs = physicalMsOf(above) - physicalMsOf(now) + 1
-    if (gapMs >= stepMsMin) {
+    // Count the earlier waits too, because the time of a target hardly advances after its clock was set back.
+    if (waitedMs + gapMs >= stepMsMin) {
       const whyNot = yield* step(target, above)
       if (whyNot === undefined) continue
       if (gapMs > waitMsMax) {
@@ -59,5 +61,6 @@ export const raiseTimestamps = Effect.fnUntraced(function* (
       }
     }
     yield* Effect.sleep(gapMs)
+    waitedMs += gapMs
   }
 })
