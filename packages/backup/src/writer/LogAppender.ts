@@ -226,9 +226,6 @@ export class LogAppender implements Timeline {
         changes
       )
       const isFence = !hasWritten && holdsDurably(last.holder)
-      // Check the object that announces the first base, however recent the last check is. A successor of a run without
-      // a base has no older base to keep, so its retention frees the earlier names at once.
-      if (this.bases.length === 0 && catalog !== undefined && catalog.length > 0) this.checkedAt = undefined
       const attempt = Effect.gen({ self: this }, function* () {
         if (isFence) yield* createOrRecognize(archive, fenceName(number), new Uint8Array())
         if ((yield* createOrRecognize(archive, logName(number), bytes)) === "other") {

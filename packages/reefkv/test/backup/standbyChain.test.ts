@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { logName, readLogObject, readTimeline, restoreAt } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
+import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Fiber, Latch } from "effect"
 import { encodeLogObject } from "../../../backup/src/log/LogObject.ts"
 import { inWorld, moment, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
@@ -78,7 +79,8 @@ test(
     const holder = yield* startLinked(archive, { tuning: mergingAtOnce })
     yield* Effect.andThen(holder.write({ a: "1" }), holder.write({ paid: "1" }))
     const number = lastNumberIn(archive)
-    const stray = yield* strayFor(archive, number, { run: "of a rival" })
+    const to = composeTimestamp((yield* moment) + 1_000, 0)
+    const stray = yield* strayFor(archive, number, { run: "of a rival", to })
     const slow = { link: {} }
     const read = hold(slow, ({ name }) => name === logName(number))
     const starting = yield* Effect.forkScoped(startLinked(archive, slow.link))
@@ -248,10 +250,10 @@ test(
     const poll = hold(standby)
     yield* until("the poll", () => poll.held.length > 0)
     const number = Number(poll.held[0].name.slice(-12))
-    yield* holder.write({ paid: "1" })
+    yield* Effect.andThen(holder.write({ paid: "1" }), holder.write({ b: "1" }))
     const stray = yield* strayFor(archive, number)
     yield* writeUntilDeleted(holder, archive, number + 1)
-    yield* archive.create(logName(number), stray)
+    expect(yield* archive.create(logName(number), stray)).toBe("created")
     const states = yield* watchStates(standby, ({ stray }) => `${stray}`)
     yield* Effect.andThen(poll.open, Effect.sleep(3_000))
     expect([[...states], yield* standby.all]).toEqual([["undefined"], yield* holder.all])
@@ -297,7 +299,10 @@ test(
     const next = yield* startLinked(archive, { isDurable: false })
     yield* send(next, { a: "1" })
     yield* until("retention", () => !archive.objects.has(logName(3)))
-    yield* Effect.andThen(old.connectAgain, announcement.open)
+    // Slow listings keep the periodic check of the archive from finding the successor first. The successor's request
+    // still exists, and the holder reads it before it acknowledges a write.
+    old.link.send = ({ kind }, run) => Effect.delay(run, kind === "list" ? 300 : 0)
+    yield* announcement.open
     expect(yield* Effect.flip(old.write({ lost: "1" }))).toMatchObject({ reason: "refused" })
     expect(yield* restoredKeys(archive)).toEqual({ a: "1" })
   })

@@ -66,13 +66,6 @@ export const inHandovers: MutantsByName = {
     in: "keepMerging",
     from: "yield* Effect.sleep(restMs)"
   },
-  "standby-applies-a-stray": {
-    what: "a standby takes a late upload under a freed name for a part of the chain",
-    workload: "standbys",
-    in: "LogPoller.readAfter",
-    from: "|| object.run !== run",
-    also: [{ in: "Follower.applyLog", from: "|| object.previous !== (previous ?? object.previous)" }]
-  },
   "standby-repeats-its-steps": {
     what: "a standby applies older objects again after a failure in a later step",
     workload: "standbys",

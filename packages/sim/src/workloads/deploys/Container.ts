@@ -11,7 +11,7 @@ import {
   restoreIfEmpty,
   type Tuning
 } from "@reefkv/backup/internal"
-import type { Clients } from "@reefkv/client"
+import { type Clients, KvError } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
@@ -89,6 +89,7 @@ export class Container {
   private readonly rng: Rng
   private readonly connection: MemoryArchive
   private readonly lateness: Lateness | undefined
+  private hasFaults = true
   private steps = 0
   /** While true, the container's uploads reach the archive, but the answers are lost. */
   private isDeaf = false
@@ -136,6 +137,7 @@ export class Container {
 
   /** Ends the random faults. Requests that are already in the network still land. */
   endFaults(): void {
+    this.hasFaults = false
     Object.assign(this.connection.faults, { failureRate: 0, lostAnswerRate: 0, lateRate: 0 })
     if (this.lateness !== undefined) this.lateness.rate = 0
   }
@@ -190,7 +192,7 @@ export class Container {
     const feedDelayMs = host.world.rng(`feed of ${host.name}`).pick([0, 0, 600])
     const connect = ungatedClients.pipe(
       Effect.flatMap((own) => embeddedEndpoint(own, clients.embedded)),
-      Effect.map((endpoint) => withLateFeed(endpoint, feedDelayMs))
+      Effect.map((endpoint) => this.withWeakWrites(withLateFeed(endpoint, feedDelayMs)))
     )
     // Under stress, a start can fail for good reasons, as when retention deletes the base during its restore.
     yield* Effect.catchIf(
@@ -228,11 +230,29 @@ export class Container {
     }
   })
 
+  /** Under stress, delays and fails the writes of a standby, so that readers and retries meet the states between them. */
+  private withWeakWrites(endpoint: BackupEndpoint): BackupEndpoint {
+    const { data } = endpoint
+    const rng = this.lateness?.rng
+    if (rng === undefined) return endpoint
+    const failure = new KvError({ reason: "refused", message: "the simulator has failed this write" })
+    const trouble = Effect.suspend(() => {
+      if (!this.hasFaults) return Effect.void
+      return rng.chance(0.1) ? Effect.fail(failure) : Effect.sleep(rng.pick([0, 0, 300]))
+    })
+    const kindsFor: typeof data.kindsFor = (kinds) =>
+      data.kindsFor(kinds).map((kind) => {
+        if (kind.kind !== "txn") return kind
+        return { ...kind, write: (items) => Effect.andThen(trouble, kind.write(items)) }
+      })
+    return { ...endpoint, data: { ...data, kindsFor } }
+  }
+
   /** Only a container with faults under stress may fail to start or to close. It then counts as killed. */
   private giveUp(why: string): void {
     const { host, lateness, run } = this
-    const hasFaults = this.absences.length > 0 || this.connection.faults.failureRate > 0
-    if (lateness === undefined || !(hasFaults || this.plan.faultRate > 0)) run.world.fail(`${host.name}: ${why}`)
+    const isExcused = lateness !== undefined && (this.hasFaults || this.absences.length > 0)
+    if (!isExcused) run.world.fail(`${host.name}: ${why}`)
     run.world.log(`${host.name} gives up: ${why}`)
     this.kill()
   }
