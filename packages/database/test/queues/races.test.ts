@@ -57,21 +57,25 @@ test("a single consumer keeps the order although cancels make its takes conflict
   expect(ran).toEqual(values.filter((value) => !cancelled.includes(value)))
 })
 
-test.each(["30s", "5s", "2m"])("a consumer gets out of the way of a rival with a lease of %s", async (lease) => {
-  using _ = spyOn(Math, "random").mockReturnValue(0.5)
-  await sendAll(400)
-  const ran = { fast: 0, slow: 0 }
-  stepping({ beforeCommit: () => pause(2) })
-    .in(work)
-    .consume(() => void ran.fast++, { lease })
-  stepping({ beforeCommit: () => pause(5) })
-    .in(work)
-    .consume(() => void ran.slow++)
-  await pause(20_000)
-  // Without a jump, the slow consumer loses each race for the first message.
-  expect(ran.slow).toBeGreaterThan(40)
-  expect(ran.fast + ran.slow).toBe(400)
-})
+test.each(["30s", "5s", "2m"])(
+  "a consumer gets out of the way of a rival with a lease of %s",
+  async (lease) => {
+    using _ = spyOn(Math, "random").mockReturnValue(0.5)
+    await sendAll(100)
+    const ran = { fast: 0, slow: 0 }
+    stepping({ beforeCommit: () => pause(2) })
+      .in(work)
+      .consume(() => void ran.fast++, { lease })
+    stepping({ beforeCommit: () => pause(5) })
+      .in(work)
+      .consume(() => void ran.slow++)
+    await pause(20_000)
+    // Without a jump, the slow consumer loses each race for the first message.
+    expect(ran.slow).toBeGreaterThan(10)
+    expect(ran.fast + ran.slow).toBe(100)
+  },
+  30_000
+)
 
 test.each([
   ["between the reads and the commit of a take", "beforeCommit", 2_000],

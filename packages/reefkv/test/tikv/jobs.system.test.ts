@@ -6,5 +6,6 @@ testOnTikv([
   "../../database/test/queues/queue",
   "../../database/test/queues/retries",
   "../../database/test/queues/pausing",
+  "../../database/test/queues/races",
   "../../database/test/queues/slowLeases"
 ])

@@ -7,6 +7,7 @@
  *
  * In both queues, no job may start once `pause` has returned and the status has shown no running job.
  */
+import { join, packKey, rowsOf } from "@reefkv/format"
 import { type Consumer, type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { between, chance, type Happened, nowOf, oneOf, outcomeOf, sleep, untilDone } from "./calls.ts"
@@ -24,6 +25,8 @@ const jobTimeoutMs = 300
 /** The timeout of all calls. It is short, so that an ordinary fault keeps the outcome of a job from being stored. */
 const callTimeoutMs = 1_500
 const drainMsMax = 240_000
+/** These keys separate the pause row from the messages, so that a take has to validate the row in another region. */
+const splitKeys = [single, outbox].map(({ name }) => join(rowsOf(name), packKey(["waiting"])))
 
 interface Sent {
   readonly number: number
@@ -194,6 +197,7 @@ export const jobOrder: Application = {
     const worker = (db: Database) => drain(db, outbox, history.consumeOutbox(db, hasFaults))
     return {
       ...(!hasFaults && { faults: false }),
+      ...(run.seed % 5 === 0 && { splitKeys }),
       options: { timeoutMs: callTimeoutMs },
       setup: (db) => history.send(db, single, backlog),
       processes: { sender, operator, solo, "worker 1": worker, "worker 2": worker },
