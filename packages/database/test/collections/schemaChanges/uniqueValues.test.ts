@@ -345,3 +345,20 @@ describe("a serializable transaction that replaces an expired row and counts", (
     expect(await book((_, count) => world.clock.pause(200).then(() => count))).toEqual([1, 2])
   })
 })
+
+test("two unique fields swap their names, and an insert takes no entry of another row meanwhile", async () => {
+  const swap = ({ a, b }) => ({ a: b, b: a })
+  const newer = rows({ unique: ["a", "b"], migrations: [{ up: swap, down: swap, renames: { a: "b", b: "a" } }] })
+  const values = [
+    { a: 0, b: 5 },
+    { a: 1, b: 4 },
+    { a: 4, b: 1 }
+  ]
+  await db.in(rows({ unique: ["a", "b"] })).putMany([...values.entries()])
+  const outcomes = new Set()
+  await watched(async () => {
+    for (const n of [0, 5]) outcomes.add(await reasonOf(world.process().in(newer).insert(9, { a: n, b: n })))
+  }).upgrade(newer)
+  expect(outcomes).toEqual(new Set(["taken"]))
+  expect(await db.checkIndexes(newer)).toMatchObject({ entries: 6, faults: 0 })
+})
