@@ -202,8 +202,12 @@ const tryNewForm = async (
     isLiteral: isLiteralInShape({ literal }, field)
   }))
   // Writes also maintain the indexes that only the older program declares, so the new form must fit those indexes too.
-  const declared = (await needsOf(definition)).map(({ field }) => field)
-  const foreign = targetOf(collection, shape).indexes.filter(({ field }) => !declared.includes(declaredNameOf(field)))
+  // That includes a unique index whose field has moved to `index`.
+  const needs = await needsOf(definition)
+  const foreign = targetOf(collection, shape).indexes.filter(({ field, isUnique, isWhole }) => {
+    const need = needs.find((one) => one.field === declaredNameOf(field))
+    return need === undefined || (isUnique && isWhole && !need.unique && !isDroppedIn(shape, { field, unique: true }))
+  })
   const refuseForeign = (error: unknown, { field: name }: Index): never => {
     if (!(error instanceof CollectionError)) throw error
     const field = plainNameOf(declaredNameOf(name))

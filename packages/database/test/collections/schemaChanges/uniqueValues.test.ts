@@ -161,6 +161,16 @@ describe("the dry run of an upgrade refuses, before the older program is locked 
     expect((await shape()).migrations).toBe(0)
   })
 
+  test("duplicates in a field that has moved from unique to index, until dropIndex", async () => {
+    await db.in(first).putMany(["x", "X"].map((a, id) => [id, { a }]))
+    const newer = rows({ index: ["a"], migrations: [fold] })
+    await expect(db.upgrade(newer)).rejects.toThrow('Call db.dropIndex for "a" first')
+    expect((await shape()).migrations).toBe(0)
+    await db.dropIndex(newer, "a")
+    await db.upgrade(newer)
+    expect(await db.in(newer).by("a", "x").keys()).toEqual([[0], [1]])
+  })
+
   test("a new form that cannot be stored, if an index needs it", async () => {
     await db.in(first).put(1, { a: 1 })
     const migrations = [{ up: ({ a }) => ({ b: a, show: () => a }), down: ({ b }) => ({ a: b }) }]
@@ -361,4 +371,13 @@ test("two unique fields swap their names, and an insert takes no entry of anothe
   }).upgrade(newer)
   expect(outcomes).toEqual(new Set(["taken"]))
   expect(await db.checkIndexes(newer)).toMatchObject({ entries: 6, faults: 0 })
+})
+
+test("an upgrade finishes an interrupted dropIndex, instead of refusing duplicates in that index", async () => {
+  await db.in(first).putMany(["x", "X"].map((a, id) => [id, { a }]))
+  const newer = rows({ index: ["a"], migrations: [fold] })
+  await expect(watched(() => Promise.reject(new Error("killed"))).dropIndex(newer, "a")).rejects.toThrow("killed")
+  expect(await shape()).toMatchObject({ unique: ["a"] })
+  await db.upgrade(newer)
+  expect(await db.in(newer).by("a", "x").keys()).toEqual([[0], [1]])
 })
