@@ -186,7 +186,7 @@ export class Follower {
     yield* this.findReached(timeline)
     yield* this.save(timeline)
     // A program without the backup may have written since the interrupted comparison, so look for such keys first.
-    if (this.position.isMixed === true) yield* this.setAside(timeline)
+    if (this.position.isMixed === true && (yield* this.mayHaveUnsent())) yield* this.setAside(timeline)
     if (this.parts.isDurable === true && this.hasUnsent === undefined) yield* this.dropUnsent(timeline)
     this.hasUnsent ??= (yield* this.mayHaveUnsent()) && (yield* this.countOwn([])) > 0
     this.hasBegun = true
@@ -240,7 +240,7 @@ export class Follower {
   private readonly adopt = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
     const { endpoint } = this.parts
     this.hasBegun = true
-    this.position = { ts: this.position.ts, number: this.position.number, isMixed: true }
+    this.position = { ...this.position, isMixed: true }
     yield* this.save(timeline)
     const limits = {
       stepBytes: this.stepBytes,
@@ -295,6 +295,8 @@ export class Follower {
       })
       let { previous } = next
       if (first === last.number + 1 && previous !== last.sha256) return false
+      // The log has lost its last objects. Keep their changes, unless a writer has continued the log without them.
+      if (first > last.number + 1) return ts <= since
       for (let number = first; number <= last.number; number++) {
         const object = yield* read
         const { changes, from, sha256, to } = object

@@ -14,6 +14,7 @@
  *    the standby, because a takeover lists the log.
  */
 import { Effect, Stream } from "effect"
+import { isDamage } from "../common/BackupError.ts"
 import { hasBase } from "../log/hasBase.ts"
 import type { LogObject } from "../log/LogObject.ts"
 import { listNumbers, readSingleIfPresent } from "../log/readLog.ts"
@@ -100,11 +101,16 @@ export class LogPoller {
     return timeline
   })
 
-  /** Returns `timeline` if no later object exists, and otherwise undefined. The newest objects are never merged. */
-  private listAfter(timeline: Timeline) {
-    const later = Stream.runCollect(Stream.take(listNumbers(this.parts.archive, timeline.last.number), 1))
-    return Effect.map(later, ({ length }) => (length === 0 ? timeline : undefined))
-  }
+  /** Returns `timeline` if the log has not gone on, and otherwise undefined. The newest objects are never merged. */
+  private readonly listAfter = Effect.fnUntraced({ self: this }, function* (timeline: Timeline) {
+    const { archive } = this.parts
+    const { log, number, to } = timeline.last
+    const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, number - 1), 2))
+    if (found.length > 0) return found.at(-1) === number ? timeline : undefined
+    // The end of the log was deleted. A writer that has started since then continues it under lower numbers.
+    const last = (yield* Effect.catchIf(readTimeline(archive), isDamage, () => Effect.undefined))?.last
+    return last?.log === log && last.to > to ? undefined : timeline
+  })
 
   /** Reads the objects that follow. Returns undefined if they are too many, or if one of them could be a stray. */
   private readonly readAfter = Effect.fnUntraced(

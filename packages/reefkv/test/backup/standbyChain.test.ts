@@ -338,3 +338,62 @@ test(
     expect(yield* restoredKeys(archive)).toEqual({ a: "1", b: "1", c: "1" })
   })
 )
+
+/** Returns a standby that has applied 12 objects which the archive has then lost, and their killed holder. */
+const afterCut = Effect.fnUntraced(function* (archive) {
+  const killed = yield* startLinked(archive)
+  yield* burst(killed, 12)
+  const standby = yield* startLinked(archive)
+  yield* Effect.andThen(Effect.sleep(2_000), killed.kill)
+  for (const name of namesIn(archive, "log/0").slice(-12)) archive.objects.delete(name)
+  return { killed, standby }
+})
+
+test.each([false, true])(
+  "a standby follows a log that continues under lower numbers after its end was lost (with an outage: %p)",
+  (hasOutage) =>
+    inWorld(function* ({ archive }) {
+      const { killed, standby } = yield* afterCut(archive)
+      if (hasOutage) yield* standby.disconnect
+      const holder = yield* startLinked(archive, { volume: killed })
+      yield* Effect.all([send(holder, { paid: "1" }), Effect.sleep(2_000), standby.connectAgain, Effect.sleep(61_000)])
+      expect(yield* standby.all).toEqual({ burst: "11", paid: "1" })
+      yield* Effect.andThen(holder.stop, standby.write({ b: "1" }))
+      expect(yield* restoredKeys(archive)).toEqual({ burst: "11", paid: "1", b: "1" })
+    })()
+)
+
+test(
+  "a standby keeps the writes that the end of the log has lost, and archives them when it takes over",
+  inWorld(function* ({ archive }) {
+    const { standby } = yield* afterCut(archive)
+    yield* Effect.all([standby.disconnect, Effect.sleep(2_000), standby.connectAgain, send(standby, { b: "1" })])
+    expect(yield* restoredKeys(archive)).toEqual({ burst: "11", b: "1" })
+  })
+)
+
+test(
+  "an idle standby begins no log in an archive that was emptied",
+  inWorld(function* ({ archive }) {
+    const { standby } = yield* afterCut(archive)
+    archive.objects.clear()
+    yield* Effect.sleep(61_000)
+    expect([standby.handover.isStandby, archive.objects.size]).toEqual([true, 0])
+  })
+)
+
+test(
+  "a standby that is killed before its comparison has written anything reports no unsent writes",
+  inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive, expiring)
+    yield* holder.write({ a: "1" })
+    const standby = yield* startLinked(archive)
+    yield* Effect.all([Effect.sleep(2_000), standby.disconnect, holder.write({ a: "2" }), holder.write({ b: "1" })])
+    yield* writeUntilDeleted(holder, archive, lastNumberIn(archive))
+    const base = hold(standby, ({ name }) => name.startsWith("base/"))
+    yield* until("the comparison", () => base.held.length > 0)
+    const again = yield* Effect.andThen(standby.kill, startLinked(archive, { volume: standby }))
+    yield* Effect.sleep(3_000)
+    expect([again.warnings, namesIn(archive, "unsent/"), yield* again.all]).toEqual([[], [], yield* holder.all])
+  })
+)
