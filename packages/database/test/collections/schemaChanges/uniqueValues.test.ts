@@ -381,3 +381,37 @@ test("an upgrade finishes an interrupted dropIndex, instead of refusing duplicat
   await db.upgrade(newer)
   expect(await db.in(newer).by("a", "x").keys()).toEqual([[0], [1]])
 })
+
+describe("while an index is suspended", () => {
+  const reversal = mapping(
+    (a) => 299 - a,
+    (a) => 299 - a
+  )
+  beforeEach(() => db.in(first).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id }])))
+
+  test("a transaction does not rely on a scan from before the last write that used the index", async () => {
+    const newer = rows({ unique: ["a"], migrations: [reversal.up] })
+    const finish = await begin(newer, (table) => table.insert(-2, { a: 300 }))
+    await db.in(first).put(-1, { a: -1 })
+    let outcome: string | undefined
+    await watched(async ({ adding }) => {
+      if (adding[0]?.state === "deletes") outcome ??= await reasonOf(finish())
+    }).indexed(newer)
+    expect(outcome).toBe("taken")
+  })
+
+  test("the backfill of another index leaves it to the interrupted downgrade", async () => {
+    const migrations = [{ ...reversal, keeps: ["c"] }]
+    const newer = rows({ unique: ["a"], migrations })
+    await db.upgrade(newer)
+    let steps = 0
+    const dieAfterFirstPage = async () => {
+      const { adding } = await shape()
+      if (adding[0]?.state === "deletes" && ++steps > 1) throw new Error("killed")
+    }
+    await expect(watched(() => {}, dieAfterFirstPage).downgrade(newer, { migrations: 0 })).rejects.toThrow("killed")
+    await db.indexed(rows({ unique: ["a"], index: ["c"], migrations }))
+    await db.downgrade(newer, { migrations: 0 })
+    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+  })
+})
