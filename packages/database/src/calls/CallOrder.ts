@@ -16,7 +16,7 @@ interface Part {
    * part keeps the part's async context.
    */
   order: CallOrder | undefined
-  /** True for the schema of a queue, whose calls wait for earlier calls just as the program's calls do. */
+  /** True for the schema of a queue outside a write. Its calls wait for earlier calls just as the program's calls do. */
   readonly isInLine: boolean
 }
 
@@ -69,9 +69,9 @@ export class CallOrder {
     return this.last !== undefined && !this.isInPart
   }
 
-  /** True if the caller is the schema of a collection or of a queue. */
-  get isInSchema(): boolean {
-    return this.callingPart !== undefined
+  /** Identifies the run of a schema, of a collection or of a queue, that is the caller. Undefined for the program. */
+  get callingSchema(): object | undefined {
+    return this.callingPart
   }
 
   private get isInPart(): boolean {
@@ -106,7 +106,7 @@ export class CallOrder {
    * writes.
    */
   asMessageCheck<A>(check: () => A): A {
-    return this.isInPart ? check() : this.asPart(check, true)
+    return this.asPart(check, !this.isInPart)
   }
 
   /** Runs `call` after the earlier calls, and before the later ones. */

@@ -194,6 +194,7 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
       const meant = page.filter((found) => isMeant(...found)).map(([key]) => key)
       const keys = await committedIn(
         makeTableReader({ shapes, reader: () => atStart }, messages),
+        began,
         meant,
         snapshot().in(messages)
       )
@@ -211,18 +212,27 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
 type Reader = TableReader<QueueKey, Message, never>
 
 /**
- * Returns the keys whose messages were already committed in the snapshot `before`. A key alone does not show that,
- * because it has the time at which the sender's transaction began.
+ * Returns the keys whose messages were already committed in the snapshot `before`, whose timestamp is `began`. A key
+ * alone does not show that, because it has the time at which the sender's transaction began.
  */
-const committedIn = async (before: Reader, keys: ReadonlyArray<QueueKey>, now: Reader): Promise<Array<QueueKey>> => {
+const committedIn = async (
+  before: Reader,
+  began: bigint,
+  keys: ReadonlyArray<QueueKey>,
+  now: Reader
+): Promise<Array<QueueKey>> => {
   const found = await before.getMany(keys)
   const hasMoved = async (key: QueueKey): Promise<boolean> => {
     if ((await before.get(...queueKeys.locator(serialOf(key)))) !== undefined) return true
+    const { id, lease } = (await now.get(...key)) ?? {}
+    // A first lease has no locator, and `EndedLeases` may have moved its message since.
+    if (lease !== undefined && lease.taken < began) return true
     // A delayed message has got a new serial if it has joined its lane since. It is then found by its id.
-    const id = isRenumbered(serialOf(key)) ? (await now.get(...key))?.id : undefined
-    if (id === undefined) return false
+    if (id === undefined || !isRenumbered(serialOf(key))) return false
+    if ((await before.get(...queueKeys.id(id))) !== undefined) return true
+    // A generated id has no claim until its message first gets a new serial.
     const first = serialIn(id)
-    return (await before.get(...(first === undefined ? queueKeys.id(id) : queueKeys.locator(first)))) !== undefined
+    return first !== undefined && (await before.get(...queueKeys.locator(first))) !== undefined
   }
   const existed = await Promise.all(keys.map((key, i) => found[i] !== undefined || hasMoved(key)))
   return keys.filter((_, i) => existed[i])

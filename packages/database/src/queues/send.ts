@@ -23,7 +23,7 @@ import type { DroppedField } from "../schemas/droppedFields.ts"
 import { isUnchecked } from "../schemas/parts.ts"
 import { freshIn } from "../schemas/rewritten.ts"
 import { type Duration, millisOf } from "../time/duration.ts"
-import { alone } from "./callOrder.ts"
+import { alone, noteCheck } from "./callOrder.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { type Due, noteDate, timeOfDate } from "./givenDates.ts"
 import { rememberGroup } from "./groupNames.ts"
@@ -107,7 +107,8 @@ export const makeWriter = <Input, Output>(
       id === undefined ? undefined : (Reflect.get(options, sentBy) ?? callingJobSerial())
     const dropped: Array<DroppedField> = []
     const check = () => storedValue({ shapes, write }, queue, value, dropped, freshIn(queue.name, options))
-    const storing = calls === undefined || isUnchecked(queue.schema) ? check() : calls.asMessageCheck(check)
+    const hasSchema = calls !== undefined && !isUnchecked(queue.schema)
+    const storing = hasSchema ? calls.asMessageCheck(check) : check()
     // Mark a rejection as handled for now. It is reported below, once the earlier calls have ended.
     storing.catch(() => {})
     const send = (message: Message) =>
@@ -149,7 +150,9 @@ export const makeWriter = <Input, Output>(
       const message = { ...(await storing), attempts: 0, ...fields }
       return alone(id === undefined ? undefined : calls, () => send(message))
     }
-    return inOrder(id, sendChecked, fields.group)
+    const sending = inOrder(id, sendChecked, fields.group)
+    if (hasSchema && id !== undefined) noteCheck(calls, storing)
+    return sending
   },
   cancel: async (id) => {
     checkName(queue.name, "the id", id)

@@ -298,3 +298,81 @@ test("schemas can send messages while other queue calls of the transaction are o
   await pause(1_000)
   expect(await db.in(work).counts()).toEqual({ ...none, delayed: 2 })
 })
+
+test("purge deletes a postponed message that joins its lane for the second time meanwhile", async () => {
+  const jobs = world.process().in(work)
+  await jobs.send("moves", { group: "g", delay: "1s" })
+  const postponing = jobs.consume((job) => job.postpone("5s"))
+  await pause(2_000)
+  await postponing.stop()
+  await pause(10_000)
+  await jobs.send("runs", { priority: 9 })
+  const afterCommit = (result) => {
+    if (typeof result !== "bigint") return
+    jobs.consume(() => pause(5_000))
+    return pause(1_000)
+  }
+  expect(await stepping({ afterCommit }).in(work).purge()).toBe(1)
+})
+
+test("purge deletes the messages with ended leases that a consumer moves to the front meanwhile", async () => {
+  const jobs = world.process().in(work)
+  for (let i = 0; i < 100; i++) await jobs.send(`${i}`)
+  await pause(1_000)
+  const { db, link } = unreliable()
+  const crash = () => {
+    link.isDown = true
+  }
+  const crashing = db.in(work).consume(crash, { concurrency: 5, lease: "1s" })
+  await pause(100)
+  await crashing.stop()
+  await pause(5_000)
+  const afterCommit = (result) => {
+    if (typeof result !== "bigint") return
+    jobs.consume(({ value }) => pause(value === "5" ? 300 : 5_000))
+    return pause(1_000)
+  }
+  await stepping({ afterCommit }).in(work).purge()
+  expect(await jobs.counts()).toEqual({ ...none, running: 1 })
+})
+
+/** A schema that calls `use` at once, and accepts the value when that call has ended. */
+const calling = (use: () => Promise<unknown>) => ({
+  "~standard": { version: 1 as const, vendor: "test", validate: (value) => use().then(() => ({ value })) }
+})
+
+test.each([
+  ["no schema", work],
+  ["an asynchronous schema", queue("work", { value: calling(() => pause(5)) })]
+])("the concurrent calls of a schema keep their order, on a queue with %s", async (_, target) => {
+  const db = world.process()
+  await db.transaction((tx) => {
+    const value = calling(() => Promise.all([tx.in(target).send("a", { id: "x" }), tx.in(target).cancel("x")]))
+    return tx.in(collection("rows", { key: [Number], value })).put(1, "row")
+  })
+  expect(await db.in(target).counts()).toEqual(none)
+})
+
+test("a schema's call keeps its place between the calls of the program", async () => {
+  const db = world.process()
+  await db.in(work).send("old", { id: "x" })
+  const results = await db.transaction(async (tx) => {
+    const jobs = tx.in(work)
+    const checked = tx.in(queue("checked", { value: calling(() => jobs.send("new", { id: "x" })) }))
+    // A check that has ended must not affect the order.
+    await checked.send("first", { id: "first" })
+    return Promise.all([jobs.cancel("y"), jobs.cancel("x"), checked.send("second"), jobs.cancel("x")])
+  })
+  expect(results).toEqual([false, true, expect.any(String), true])
+})
+
+test("the schema of a queue can send with an id while the schema of a collection waits for that queue", async () => {
+  const db = world.process()
+  await db.transaction((tx) => {
+    const sendLater = () => pause(5).then(() => tx.in(work).send("inner", { id: "inner" }))
+    const checked = queue("checked", { value: calling(sendLater) })
+    const value = calling(() => tx.in(checked).send("outer", { id: "outer" }))
+    return tx.in(collection("rows", { key: [Number], value })).put(1, "row")
+  })
+  expect(await db.in(work).counts()).toEqual({ ...none, waiting: 1 })
+})
