@@ -236,6 +236,24 @@ test("a late success reserves the id of a message that has become a dead letter"
   expect(await other.counts()).toEqual(none)
 })
 
+test("a late success leaves the id to a message that was sent after the dead letter", async () => {
+  const { db, link } = unreliable()
+  await db.in(work).send("first", { id: "hook", keepId: "1d" })
+  const handle = async () => {
+    link.isDown = true
+    await pause(10_000)
+    link.isDown = false
+  }
+  const consumer = db.in(work).consume(handle, { lease: "1s" })
+  await pause(100)
+  const other = world.process().in(work)
+  other.consume(() => Promise.reject(new Error("failed")), { attempts: 1 })
+  await pause(8_000)
+  await other.send("later", { id: "hook", delay: "1h" })
+  await consumer.stop()
+  expect([await other.cancel("hook"), await other.counts()]).toEqual([true, none])
+})
+
 test.each([
   ["purge", (jobs) => jobs.purge()],
   ["purgeGroup", (jobs) => jobs.purgeGroup("g")]
