@@ -382,18 +382,41 @@ test(
   })
 )
 
+test.each([false, true])(
+  "after an interrupted comparison, a standby reports unsent writes only if it has some (it has: %p)",
+  (hasUnsent) =>
+    inWorld(function* ({ archive }) {
+      const holder = yield* startLinked(archive, expiring)
+      yield* holder.write({ a: "1" })
+      const standby = yield* startLinked(archive, { isDurable: false })
+      yield* Effect.all([Effect.sleep(2_000), standby.disconnect, holder.write({ a: "2" }), holder.write({ b: "1" })])
+      yield* writeUntilDeleted(holder, archive, lastNumberIn(archive))
+      const base = hold(standby, ({ name }) => name.startsWith("base/"))
+      yield* until("the comparison", () => base.held.length > 0)
+      yield* standby.kill
+      if (hasUnsent) yield* standby.write({ a: "without the backup" })
+      const again = yield* startLinked(archive, { isDurable: false, volume: standby })
+      yield* Effect.sleep(3_000)
+      expect(again.warnings).toEqual(hasUnsent ? [expect.stringContaining("its changes of 1 key")] : [])
+      expect([namesIn(archive, "unsent/").length > 0, yield* again.all]).toEqual([hasUnsent, yield* holder.all])
+    })()
+)
+
 test(
-  "a standby that is killed before its comparison has written anything reports no unsent writes",
+  "a standby that restarts notices that its data belongs to another chain",
   inWorld(function* ({ archive }) {
-    const holder = yield* startLinked(archive, expiring)
+    const holder = yield* startLinked(archive)
     yield* holder.write({ a: "1" })
     const standby = yield* startLinked(archive)
-    yield* Effect.all([Effect.sleep(2_000), standby.disconnect, holder.write({ a: "2" }), holder.write({ b: "1" })])
-    yield* writeUntilDeleted(holder, archive, lastNumberIn(archive))
-    const base = hold(standby, ({ name }) => name.startsWith("base/"))
-    yield* until("the comparison", () => base.held.length > 0)
-    const again = yield* Effect.andThen(standby.kill, startLinked(archive, { volume: standby }))
-    yield* Effect.sleep(3_000)
-    expect([again.warnings, namesIn(archive, "unsent/"), yield* again.all]).toEqual([[], [], yield* holder.all])
+    yield* Effect.andThen(standby.disconnect, holder.write({ paid: "1" }))
+    const name = logName(lastNumberIn(archive))
+    const real = archive.objects.get(name)
+    archive.objects.set(name, yield* strayFor(archive, lastNumberIn(archive)))
+    yield* Effect.all([standby.connectAgain, Effect.sleep(1_500), standby.kill])
+    expect(yield* standby.all).toEqual({ a: "1", stray: "1" })
+    archive.objects.set(name, real)
+    const again = yield* startLinked(archive, { volume: standby })
+    yield* Effect.andThen(holder.stop, again.write({ b: "1" }))
+    expect(yield* again.all).toEqual({ a: "1", paid: "1", b: "1" })
   })
 )
