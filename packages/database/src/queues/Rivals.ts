@@ -1,12 +1,12 @@
 /**
  * Decides how many messages a consumer skips after a conflict, so that competing consumers spread out over a backlog.
  *
- * Invariant: a consumer skips messages only if it has just read a lease that another consumer has written. A conflict
+ * Invariant: a consumer skips messages only if it has recently read a lease that another consumer has written. A conflict
  * alone is no evidence, because a `cancel`, a purge, a pause or a fault causes one too, and a single consumer must keep
  * the order. The evidence is a lease whose take began after this consumer's previous take. It cannot be the consumer's
  * own, because a consumer runs one take at a time, and all attempts of the current take have failed so far.
  *
- * Cost: nothing for a take without a conflict, and one short scan for each conflict after the first.
+ * Cost: nothing for a take without a conflict, and at most one short scan for each conflict.
  */
 import { queueMsOf } from "@reefkv/format/internal"
 import { keyAt } from "./keyOrder.ts"
@@ -16,6 +16,8 @@ import type { QueueRows } from "./QueueRows.ts"
 const jumpMax = 768
 /** The count of conflicts starts again if two conflicts are further apart than this. */
 const crowdedMs = 5_000
+/** How long a rival's lease counts as evidence after it was read. */
+const evidenceMs = 1_000
 /** The most rows that one scan for a rival's lease reads, and the rows of its first page. */
 const scannedMax = 256
 const firstRows = 4
@@ -28,6 +30,7 @@ export class Rivals {
   private lastAttempt: bigint | undefined
   private conflicts = 0
   private conflictMs = Number.NEGATIVE_INFINITY
+  private foundMs = Number.NEGATIVE_INFINITY
   private wideScanMs = Number.NEGATIVE_INFINITY
 
   constructor(leaseMs: number) {
@@ -47,7 +50,13 @@ export class Rivals {
   async jumpAfterConflict(rows: QueueRows, free: number, nowMs: number): Promise<number> {
     this.conflicts = nowMs - this.conflictMs > crowdedMs ? 1 : this.conflicts + 1
     this.conflictMs = nowMs
-    if (this.conflicts === 1 || free === 0 || !(await this.findsRival(rows, nowMs))) return 0
+    if (free === 0) return 0
+    // Rely on recent evidence, because the leases of short jobs are often gone before a scan can see them.
+    if (nowMs - this.foundMs > evidenceMs) {
+      if (!(await this.findsRival(rows, nowMs))) return 0
+      this.foundMs = nowMs
+    }
+    if (this.conflicts === 1) return 0
     return Math.ceil((Math.min(jumpMax, free * 4 ** this.conflicts) * (1 + 3 * Math.random())) / 4)
   }
 
@@ -75,7 +84,7 @@ export class Rivals {
     if (await scan(sinceMs + leaseMs - 1, nowMs + leaseMs + 1, true)) return true
     // Search for a rival with another lease duration only now and then, because that scan passes over the tombstones of
     // all recent leases.
-    if (nowMs - this.wideScanMs < crowdedMs) return false
+    if (this.conflicts === 1 || nowMs - this.wideScanMs < crowdedMs) return false
     this.wideScanMs = nowMs
     return scan(nowMs, Number.POSITIVE_INFINITY, false)
   }

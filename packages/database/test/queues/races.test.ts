@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { z } from "zod"
 import { collection, type DatabaseTransaction, KvError, queue } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { Rivals } from "../../src/queues/Rivals.ts"
 import { none, work } from "./jobWorld.ts"
 
 let world: VirtualStore
@@ -76,6 +77,16 @@ test.each(["30s", "5s", "2m"])(
   },
   30_000
 )
+
+test("a consumer remembers a rival whose leases are gone before the next scan", async () => {
+  const leases = [[undefined, { lease: { taken: 2n, endMs: 30_000 } }]]
+  const rows = { messages: { list: () => leases.splice(0) } }
+  const rivals = new Rivals(30_000)
+  rivals.onAttempt(1n, false)
+  const skips: Array<boolean> = []
+  for (const nowMs of [0, 10, 20, 2_000]) skips.push((await rivals.jumpAfterConflict(rows as never, 1, nowMs)) > 0)
+  expect(skips).toEqual([false, true, true, false])
+})
 
 test.each([
   ["between the reads and the commit of a take", "beforeCommit", 2_000],

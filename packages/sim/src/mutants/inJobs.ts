@@ -101,7 +101,8 @@ export const inJobs: MutantsByName = {
     what: "a single consumer skips messages after conflicts with cancels",
     workload: "job-order",
     in: "Rivals.jumpAfterConflict",
-    from: "|| !(await this.findsRival(rows, nowMs))"
+    from: "!(await this.findsRival(rows, nowMs))",
+    to: "false"
   },
   "slot-freed-before-outcome": {
     what: "a handler that has timed out frees its slot, although its failure could not be stored",
