@@ -107,9 +107,10 @@ export class LogPoller {
     const { log, number, to } = timeline.last
     const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, number - 1), 2))
     if (found.length > 0) return found.at(-1) === number ? timeline : undefined
-    // The end of the log was deleted. A writer that has started since then continues it under lower numbers.
+    // The end of the log was deleted. A writer that has started since then continues it under lower numbers, or has
+    // begun another log.
     const last = (yield* Effect.catchIf(readTimeline(archive), isDamage, () => Effect.undefined))?.last
-    return last?.log === log && last.to > to ? undefined : timeline
+    return last !== undefined && (last.log !== log || last.to > to) ? undefined : timeline
   })
 
   /** Reads the objects that follow. Returns undefined if they are too many, or if one of them could be a stray. */

@@ -420,3 +420,15 @@ test(
     expect(yield* again.all).toEqual({ a: "1", paid: "1", b: "1" })
   })
 )
+
+test(
+  "an idle standby reports that another log has replaced the one that it follows",
+  inWorld(function* ({ archive }) {
+    const { killed, standby } = yield* afterCut(archive)
+    archive.objects.clear()
+    yield* send(yield* startLinked(archive, { volume: killed }), { paid: "1" })
+    yield* Effect.sleep(65_000)
+    expect(standby.report()).toMatchObject({ state: "failing", problem: expect.stringContaining("another database") })
+    expect(yield* restoredKeys(archive)).toEqual({ burst: "11", paid: "1" })
+  })
+)
