@@ -157,7 +157,7 @@ const start = Effect.fnUntraced(function* (
     Effect.provideService(Clock.Clock, clock),
     Effect.provideContext(schedulerEngine),
     Effect.provideService(IsVolatile, options.directory === undefined),
-    Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, options.onClockWarning))
+    Effect.provideService(MachineTime, yield* machineTime(options.onClockWarning))
   )
   yield* Effect.addFinalizer(() => scheduler.time.close)
   const reportResolved: ReturnType<typeof scheduler.collecting> = (storeId, ts, report) => {

@@ -12,7 +12,7 @@ import { MachineTime, makeSingleStoreScheduler } from "@reefkv/scheduler"
 import { LoadedRows } from "@reefkv/storage/internal"
 import type { Item, pdpb } from "@reefkv/wire"
 import { Memory } from "@reefkv/wire/internal/memory"
-import { Clock, Effect, Exit, Layer } from "effect"
+import { Effect, Exit, Layer } from "effect"
 import { engineLayers } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { load } from "../engines/builtIn.ts"
@@ -38,7 +38,7 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
   const warn = (message: string) => process.emitWarning(`reefkv: ${message}`)
   const scheduler = yield* makeSingleStoreScheduler.pipe(
     Effect.provideContext(yield* asked(Layer.build(engines.scheduler))),
-    Effect.provideService(MachineTime, machineTime(yield* Clock.Clock, warn)),
+    Effect.provideService(MachineTime, yield* machineTime(warn)),
     asked
   )
   const { time } = scheduler

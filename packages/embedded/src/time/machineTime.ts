@@ -1,7 +1,7 @@
 /** Gives the scheduler of an embedded store the machine's elapsed time, and forwards the scheduler's clock warnings. */
 import { uptime } from "node:os"
-import { elapsedOnMachine, type MachineTimeService } from "@reefkv/scheduler"
-import { type Clock, Effect } from "effect"
+import { elapsedOnMachine, MachineTime, type MachineTimeService } from "@reefkv/scheduler"
+import { Clock, Context, Effect } from "effect"
 
 interface DenoPermissions {
   readonly querySync: (permission: { readonly name: "sys"; readonly kind: "osUptime" }) => { readonly state: string }
@@ -16,7 +16,13 @@ const mayReadUptime = (): boolean => {
   return Deno === undefined || Deno.permissions.querySync({ name: "sys", kind: "osUptime" }).state === "granted"
 }
 
-export const machineTime = (clock: Clock.Clock, onWarning: (message: string) => void): MachineTimeService => ({
-  elapsedOf: elapsedOnMachine(clock, mayReadUptime() ? uptime : process.uptime),
-  warn: (message) => Effect.sync(() => onWarning(message))
+/** Keeps the `elapsedOf` of a caller that provides one, because a simulated clock would look frozen to the real one. */
+export const machineTime = Effect.fnUntraced(function* (
+  onWarning: (message: string) => void
+): Effect.fn.Return<MachineTimeService> {
+  const given = Context.getOrUndefined(yield* Effect.context(), MachineTime)
+  return {
+    elapsedOf: given?.elapsedOf ?? elapsedOnMachine(yield* Clock.Clock, mayReadUptime() ? uptime : process.uptime),
+    warn: (message) => Effect.sync(() => onWarning(message))
+  }
 })

@@ -3,8 +3,11 @@ import { afterEach, expect, setSystemTime, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { MachineTime } from "@reefkv/scheduler"
 import { physicalMsOf } from "@reefkv/wire"
+import { Effect } from "effect"
 import { open } from "../../../client/src/index.ts"
+import { machineTime } from "../../src/time/machineTime.ts"
 
 const hour = 3_600_000
 const realNow = Date.now
@@ -47,4 +50,14 @@ test("a test lets time pass with setSystemTime", async () => {
   const laterMs = Date.now() + hour
   setSystemTime(laterMs)
   expect([await kv.get("key"), await timeOf(kv)]).toEqual([undefined, laterMs])
+})
+
+test("a simulation can keep the step of a frozen clock from counting as elapsed time", () => {
+  setSystemTime(Date.now())
+  const elapsed = Effect.map(
+    machineTime(() => {}),
+    ({ elapsedOf }) => elapsedOf(-hour)
+  )
+  expect(Effect.runSync(elapsed)).toBe(-hour)
+  expect(Effect.runSync(Effect.provideService(elapsed, MachineTime, MachineTime.defaultValue()))).toBe(0)
 })

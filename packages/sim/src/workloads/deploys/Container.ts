@@ -15,6 +15,7 @@ import { type Clients, KvError } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
+import { MachineTime } from "@reefkv/scheduler"
 import { Host, type Rng } from "@reefkv/sim-world/internal"
 import { Effect, Option, Stream } from "effect"
 import type { Run } from "../../Run.ts"
@@ -114,9 +115,16 @@ export class Container {
       rng: run.world.rng(`network of ${name}`),
       onSlow: (ms) => this.absences.push({ fromMs: run.world.nowMs, toMs: run.world.nowMs + ms, isCut: true })
     }
-    start(this.host, Effect.provideService(this.open(), LoadedMemoryEngine, memoryEngine), () => {
-      this.isOpen = true
-    })
+    const program = Effect.provideService(this.open(), LoadedMemoryEngine, memoryEngine)
+    // Like a real machine, the default MachineTime does not count a step back of the clock as elapsed time. Without it,
+    // the store takes the virtual clock for a test's frozen one, and its timestamps stand still after such a step.
+    start(
+      this.host,
+      plan.stress ? Effect.provideService(program, MachineTime, MachineTime.defaultValue()) : program,
+      () => {
+        this.isOpen = true
+      }
+    )
   }
 
   kill(): void {
