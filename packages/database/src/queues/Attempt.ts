@@ -25,6 +25,7 @@ import { crashesOfSuspect, type PoisonMessages } from "./PoisonMessages.ts"
 import { holderOf, without } from "./QueueRows.ts"
 import { type Queue, type QueueTransaction, readMessage } from "./queue.ts"
 import type { RetryDelay } from "./retries.ts"
+import type { StartOrder } from "./StartOrder.ts"
 import { dueTimeOf, type QueueSender, type SendOptions, sentBy } from "./send.ts"
 import { handling } from "./sentValue.ts"
 import { isUnrecoverable, UnrecoverableError } from "./UnrecoverableError.ts"
@@ -80,6 +81,7 @@ export interface Worker<Output> extends Holder {
   readonly retryDelay: RetryDelay
   readonly timeoutMs: number | undefined
   readonly acknowledge: Acknowledge
+  readonly starts: StartOrder
   /** `suspects`, `blamed` and `processed` are shared by all consumers of the database; see `ConsumerHost`. */
   readonly suspects: PoisonMessages
   readonly blamed: PoisonMessages
@@ -138,6 +140,8 @@ export class Attempt<Output> {
   private readonly enteredLines: Array<PoisonMessages> = []
   private hasCalledPostpone = false
   private isInterrupted = false
+  /** Increased to cancel the running time limit, because the wait for a confirmed lease does not count towards it. */
+  private timeLimit = 0
   /** Set once the handler no longer owns the message. `done`, `postpone` and `again` then reject with this error. */
   private refusal: KvError | undefined
   /** The last call of `postpone`, unless `done` came after it. */
@@ -166,7 +170,6 @@ export class Attempt<Output> {
     let mayBegin = true
     if (isSuspect) mayBegin = await this.enterLines(lines)
     else suspects.enter()
-    if (mayBegin && !this.lease.hasTimeLeft) mayBegin = await this.isRenewed(this.lease.confirm())
     const sharing = this.enteredLines.length > 0 ? this.shareLater(ended) : undefined
     if (mayBegin && !stopped.aborted) void this.call(ended)
     else this.onReturn({ type: "handed back" })
@@ -226,7 +229,7 @@ export class Attempt<Output> {
   }
 
   private async call(ended: AbortSignal): Promise<void> {
-    const { handle, queue, timeoutMs } = this.worker
+    const { handle, queue, starts, stopped, timeoutMs } = this.worker
     const { key, message } = this.taken
     const { group, occurrence, priority = 0 } = message
     if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
@@ -236,6 +239,16 @@ export class Attempt<Output> {
     try {
       if (message.isDamaged) throw new UnrecoverableError(damagedText)
       const { origin, value } = await readMessage(queue, message)
+      // Check the lease with no `await` before the handler, because an earlier handler can block the event loop.
+      if (!starts.isEmpty || !this.lease.mayStart) {
+        this.timeLimit += 1
+        const leave = await starts.enter()
+        const isWanted = (): boolean => !stopped.aborted && !ended.aborted
+        const hasLease = isWanted() && (this.lease.mayStart || (await this.isRenewed(this.lease.confirm())))
+        leave()
+        if (!hasLease || !isWanted() || !this.lease.mayStart) return this.onReturn({ type: "handed back" })
+        if (timeoutMs !== undefined) void this.limitTime(timeoutMs, ended)
+      }
       const job: Job<Output> = {
         id: messageId(key, message),
         value,
@@ -321,8 +334,9 @@ export class Attempt<Output> {
   }
 
   private async limitTime(timeoutMs: number, ended: AbortSignal): Promise<void> {
+    const { timeLimit } = this
     await this.worker.clock.pause(timeoutMs, ended)
-    if (ended.aborted || this.isInterrupted) return
+    if (ended.aborted || this.isInterrupted || timeLimit !== this.timeLimit) return
     const error = errorIn(this.worker.queue.name, `the job timed out after ${timeoutText(timeoutMs)}`, "deadline")
     this.refusal = error
     this.outcome.resolve({ type: "failed", error })

@@ -40,12 +40,6 @@ import { retryMsMax } from "./retries.ts"
 /** How many of the message's most recent keys are remembered and searched. */
 const keysMax = 8
 
-/**
- * The fraction of a lease for which a finished job waits for the next take to delete its message. The lease is no longer
- * renewed by then, and the take can be waiting for admission behind a burst of transactions.
- */
-const acknowledgeShare = 1 / 3
-
 export interface Taken {
   readonly key: QueueKey
   readonly message: Message & { readonly lease: MessageLease }
@@ -65,10 +59,13 @@ export interface Holder {
 }
 
 /**
- * Deletes the message and frees its slot as a part of the consumer's next take. Resolves with false if the message was
- * not under its key, or if the take has failed.
+ * False if the message was not under its key, or if the take has failed. If the take is overdue, `late` resolves with
+ * its result.
  */
-export type Acknowledge = (stored: Stored) => Promise<boolean>
+export type Acknowledgement = boolean | { readonly late: Promise<Acknowledgement> }
+
+/** Deletes the message and frees its slot as a part of the consumer's next take. */
+export type Acknowledge = (stored: Stored) => Promise<Acknowledgement>
 
 interface Renewal {
   readonly hasMessage: boolean
@@ -112,6 +109,8 @@ export class JobLease {
   private keys: ReadonlyArray<QueueKey>
   /** When the lease of `key` ends, by the clock of this process. */
   private endMs: number
+  /** The end of the last lease that was committed in a queue without a pause. Only such a lease lets the job start. */
+  private startByMs: number
   /** True once the program has called `done` or `postpone`, whether or not that transaction has committed. */
   private isDone = false
   private isPostponed = false
@@ -128,6 +127,7 @@ export class JobLease {
     this.key = taken.key
     this.keys = [taken.key]
     this.endMs = taken.endMs
+    this.startByMs = taken.endMs
     this.slot = slotOf([taken.key, taken.message])[0]
   }
 
@@ -168,9 +168,12 @@ export class JobLease {
     if (returned.aborted) await this.freeSlotIfEnded()
   }
 
-  /** False if the lease has ended or is about to end. The message may then be cancelled, or run in another process. */
-  get hasTimeLeft(): boolean {
-    return hasTimeLeft(this.holder.clock, this.holder.leaseMs, this.endMs)
+  /**
+   * False if the job has to `confirm` its lease before it starts. The message may have been cancelled or taken by
+   * another process, or a paused queue may have shown no running job.
+   */
+  get mayStart(): boolean {
+    return hasTimeLeft(this.holder.clock, this.holder.leaseMs, this.startByMs)
   }
 
   /**
@@ -179,7 +182,7 @@ export class JobLease {
    */
   async confirm(): Promise<boolean> {
     const { hasMessage, hasSlot, isPaused } = await this.renew({ isBeforeStart: true })
-    return hasMessage && !isPaused && (hasSlot || this.slot === undefined) && this.hasTimeLeft
+    return hasMessage && !isPaused && (hasSlot || this.slot === undefined) && this.mayStart
   }
 
   /**
@@ -266,12 +269,9 @@ export class JobLease {
 
   /** Deletes the message with the next take, or in a separate transaction if that take is slow. */
   private async deleteSoon(acknowledge: Acknowledge): Promise<boolean> {
-    const { clock, leaseMs } = this.holder
-    const answered = new AbortController()
-    const deleting = acknowledge([this.key, this.message])
-    void deleting.then(() => answered.abort(null))
-    await clock.pause(leaseMs * acknowledgeShare, answered.signal)
-    return (!answered.signal.aborted && (await this.end((rows) => this.finishOwn(rows)))) || deleting
+    const answer = await acknowledge([this.key, this.message])
+    if (typeof answer === "boolean") return answer
+    return (await this.end((rows) => this.finishOwn(rows))) || (await answer.late) === true
   }
 
   /** Frees the slot of a job that has given up its message. Returns false, and changes nothing, if it still has it. */
@@ -334,6 +334,7 @@ export class JobLease {
       const { key, ...held } = await transaction(body, options)
       this.key = key
       this.endMs = startMs + leaseMs
+      if (isBeforeStart && held.hasMessage && !held.isPaused) this.startByMs = this.endMs
       return held
     })
   }

@@ -10,6 +10,7 @@ import { errorIn } from "../errors/errors.ts"
 import { type Duration, millisOf, msMax } from "../time/duration.ts"
 import { Attempt, type Job, type Worker, windDownMs } from "./Attempt.ts"
 import { DamagedMessages } from "./DamagedMessages.ts"
+import { FinishedJobs } from "./FinishedJobs.ts"
 import type { Acknowledge, Taken } from "./JobLease.ts"
 import { PoisonMessages } from "./PoisonMessages.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
@@ -17,6 +18,7 @@ import type { Stored } from "./QueueRows.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import type { Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
+import { StartOrder } from "./StartOrder.ts"
 import type { QueueSender } from "./send.ts"
 import { type Batch, messagesAtOnce, Taker } from "./Taker.ts"
 import { TakeState } from "./TakeState.ts"
@@ -84,11 +86,6 @@ export interface ConsumerHost extends QueueHost {
   readonly interrupting: AbortSignal
 }
 
-interface Finished {
-  readonly stored: Stored
-  readonly resolve: (isDeleted: boolean) => void
-}
-
 export const defaultLease: Duration = "30s"
 const concurrencyMax = 1_000
 /** The pause before a take is retried after an error of the store. */
@@ -137,17 +134,18 @@ export const consume = <Input, Output>(
   const changes = new QueueWatch(store, name, clock, state.heads)
   /** The generated ids of the jobs that count towards `concurrency`. */
   const working = new Set<string>()
-  /** The finished messages that the next take will delete. There are at most `concurrency` of them. */
-  const waiting: Array<Finished> = []
-  const acknowledge: Acknowledge = (stored) =>
-    new Promise((resolve) => {
-      waiting.push({ stored, resolve })
-      working.delete(generatedId(serialOf(stored[0])))
-      wake()
-    })
+  const allEnded = new AbortController()
+  const finishedJobs = new FinishedJobs(clock, limits.leaseMs, allEnded.signal)
+  const acknowledge: Acknowledge = (stored) => {
+    const answer = finishedJobs.add(stored)
+    working.delete(generatedId(serialOf(stored[0])))
+    wake()
+    return answer
+  }
+  const starts = new StartOrder()
   const suspects = host.suspects.get(name) ?? new PoisonMessages(clock)
   host.suspects.set(name, suspects)
-  const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, sender, stopped, suspects }
+  const worker: Worker<Output> = { ...host, ...holder, acknowledge, handle, queue, sender, starts, stopped, suspects }
   const damaged = new DamagedMessages(host, messages)
   const running = new Set<Attempt<Output>>()
 
@@ -176,7 +174,7 @@ export const consume = <Input, Output>(
   }
 
   let reportedVersion = 0
-  const finishAndTake = async (free: number, finished: ReadonlyArray<Finished>): Promise<TakeResult> => {
+  const finishAndTake = async (free: number, finished: ReadonlyArray<Stored>): Promise<TakeResult> => {
     // Keep suspects from starting to run alone during the take, because the jobs that it takes start at once.
     suspects.enter()
     let batch: Batch | undefined
@@ -184,10 +182,7 @@ export const consume = <Input, Output>(
       state.onChanges(await changes.collect())
       if (!(await host.restoreGate.isOpen(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
-      batch = await taker.take(
-        free,
-        finished.map(({ stored }) => stored)
-      )
+      batch = await taker.take(free, finished)
       const { events, newerVersion = 0, taken } = batch
       for (const event of events) onEvent(event)
       for (const one of taken) start(one)
@@ -198,7 +193,7 @@ export const consume = <Input, Output>(
       }
       return batch
     } finally {
-      for (const [i, { resolve }] of finished.entries()) resolve(batch?.deleted[i] ?? false)
+      finishedJobs.endTake(batch?.deleted)
       suspects.leave()
     }
   }
@@ -209,14 +204,14 @@ export const consume = <Input, Output>(
    */
   const takeUntilEnded = async (): Promise<void> => {
     while (!stopped.aborted || running.size > 0) {
-      const finished = waiting.splice(0, messagesAtOnce)
+      const finished = finishedJobs.beginTake(messagesAtOnce)
       const isDeferred = !stopped.aborted && background.isDeferred()
       if (isDeferred && finished.length === 0) {
         await clock.pause(deferredMs, stopped)
         continue
       }
       const mayTake = !stopped.aborted && !isDeferred && suspects.isOpen
-      const free = mayTake ? Math.min(messagesAtOnce, concurrency - working.size - waiting.length) : 0
+      const free = mayTake ? Math.min(messagesAtOnce, concurrency - working.size - finishedJobs.waiting) : 0
       if (free === 0 && finished.length === 0) {
         await new Promise<void>((resolve) => {
           endWait = resolve
@@ -226,7 +221,7 @@ export const consume = <Input, Output>(
       try {
         const startMs = clock.nowMs()
         const result = await finishAndTake(free, finished)
-        const next = waiting.length > 0 ? { ...result, isBlocked: false, nextMs: 0 } : result
+        const next = finishedJobs.waiting > 0 ? { ...result, isBlocked: false, nextMs: 0 } : result
         if (free > 0 && !stopped.aborted) await changes.next(next, clock.nowMs() - startMs)
       } catch (error) {
         failed(free > 0 ? "taking messages of" : "ending a message of", error)
@@ -239,7 +234,6 @@ export const consume = <Input, Output>(
   }
 
   const givenUp = Promise.withResolvers<void>()
-  const allEnded = new AbortController()
   /**
    * Interrupts the running jobs after `stopTimeout`. It runs independently of the loop, because the loop can be waiting
    * for the store.

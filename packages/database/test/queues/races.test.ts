@@ -405,3 +405,55 @@ test("the schema of a queue can send with an id while the schema of a collection
   })
   expect(await db.in(work).counts()).toEqual({ ...none, waiting: 1 })
 })
+
+test("no job starts in a paused queue after a handler of its take has blocked the event loop for the whole lease", async () => {
+  await sendAll(3)
+  const operator = world.process().in(work)
+  const ran: Array<string> = []
+  const handle = ({ attempt, value }) => {
+    ran.push(`${value} ${attempt}`)
+    if (value === "0") world.block(40_000)
+  }
+  const afterCommit = (result) => takenIn(result).includes("0") && operator.pause()
+  stepping({ afterCommit }).in(work).consume(handle, { concurrency: 3 })
+  await pause(100_000)
+  expect([ran, await operator.counts()]).toEqual([["0 1"], { ...none, waiting: 2 }])
+  await operator.resume()
+  await pause(10_000)
+  expect(ran).toEqual(["0 1", "1 1", "2 1"])
+})
+
+test("jobs keep their order and their whole timeout while they confirm their leases", async () => {
+  const values = await sendAll(8)
+  const ran: Array<string> = []
+  const handle = async ({ attempt, signal, value }) => {
+    ran.push(`${value} ${attempt}`)
+    if (value === "0" || value === "2") return world.block(40_000)
+    await pause(value === "3" ? 60_000 : 500)
+    if (signal.aborted) timedOut.push(value)
+  }
+  const timedOut: Array<string> = []
+  let delayMs = 3_000
+  // An earlier renewal takes longer than a later one.
+  const afterCommit = (result) => result?.hasMessage && pause((delayMs *= 0.8))
+  stepping({ afterCommit }).in(work).consume(handle, { concurrency: 4, timeout: "50s", retry: "1h" })
+  await pause(300_000)
+  expect([ran, timedOut]).toEqual([values.map((value) => `${value} 1`), ["3"]])
+})
+
+test("a renewal in a paused queue does not let a job start whose lease had ended", async () => {
+  await sendAll(2)
+  const operator = world.process().in(work)
+  const ran: Array<string> = []
+  let renewals = 0
+  const afterCommit = (result) => {
+    if (takenIn(result).length > 0) return operator.pause().then(() => pause(40_000))
+    // The second job waits for the first, and its periodic renewal commits meanwhile.
+    if (result?.hasMessage && renewals++ === 0) return pause(5_000)
+  }
+  stepping({ afterCommit })
+    .in(work)
+    .consume(({ value }) => void ran.push(value), { concurrency: 2 })
+  await pause(100_000)
+  expect([ran, await operator.counts()]).toEqual([[], { ...none, waiting: 2 }])
+})
