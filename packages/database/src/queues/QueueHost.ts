@@ -38,7 +38,7 @@ export interface QueueHost {
    * writes.
    */
   readonly writeIfChanged: Transact
-  readonly snapshot: () => QueueSnapshot
+  readonly snapshot: (options?: { readonly timestamp: bigint }) => QueueSnapshot
 }
 
 /**

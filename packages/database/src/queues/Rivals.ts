@@ -6,11 +6,12 @@
  * the order. The evidence is a lease whose take began after this consumer's previous take. It cannot be the consumer's
  * own, because a consumer runs one take at a time, and all attempts of the current take have failed so far.
  *
- * Cost: nothing for a take without a conflict, and at most one short scan for each conflict.
+ * Cost: nothing for a take without a conflict, and usually at most two short scans for each conflict.
  */
-import { queueMsOf } from "@reefkv/format/internal"
+import { type Message, type QueueKey, queueMsOf } from "@reefkv/format/internal"
+import type { TableReader } from "../collections/contract/Table.ts"
+import { KvError } from "../errors/errors.ts"
 import { keyAt } from "./keyOrder.ts"
-import type { QueueRows } from "./QueueRows.ts"
 
 /** The most messages that a consumer skips. */
 const jumpMax = 768
@@ -21,6 +22,10 @@ const evidenceMs = 1_000
 /** The most rows that one scan for a rival's lease reads, and the rows of its first page. */
 const scannedMax = 256
 const firstRows = 4
+
+export interface LeaseRows {
+  readonly messages: Pick<TableReader<QueueKey, Message, never>, "list">
+}
 
 export class Rivals {
   /** The lease duration of the last rival that was found. Most consumers of a queue have the same one. */
@@ -47,22 +52,30 @@ export class Rivals {
    * Returns how many messages to skip, which grows with each conflict. The consumer that has won does not skip, so no
    * message is left behind.
    */
-  async jumpAfterConflict(rows: QueueRows, free: number, nowMs: number): Promise<number> {
+  async jumpAfterConflict(views: ReadonlyArray<LeaseRows>, free: number, nowMs: number): Promise<number> {
     this.conflicts = nowMs - this.conflictMs > crowdedMs ? 1 : this.conflicts + 1
     this.conflictMs = nowMs
     if (free === 0) return 0
-    // Rely on recent evidence, because the leases of short jobs are often gone before a scan can see them.
+    // Rely on recent evidence, which saves the scan, and covers conflicts with a rival's other transactions.
     if (nowMs - this.foundMs > evidenceMs) {
-      if (!(await this.findsRival(rows, nowMs))) return 0
+      if (!(await this.findsRival(views, nowMs))) return 0
       this.foundMs = nowMs
     }
     if (this.conflicts === 1) return 0
     return Math.ceil((Math.min(jumpMax, free * 4 ** this.conflicts) * (1 + 3 * Math.random())) / 4)
   }
 
-  private async findsRival(rows: QueueRows, nowMs: number): Promise<boolean> {
+  private findsRival(views: ReadonlyArray<LeaseRows>, nowMs: number): Promise<boolean> {
+    return this.scanLeases(views, nowMs).catch((error: unknown) => {
+      // A view can be a past snapshot, which a store with a short history no longer has. The take does not need it.
+      if (error instanceof KvError && error.reason === "too-old") return false
+      throw error
+    })
+  }
+
+  private async scanLeases(views: ReadonlyArray<LeaseRows>, nowMs: number): Promise<boolean> {
     const { leaseMs, previousTake = 0n } = this
-    const scan = async (fromMs: number, toMs: number, reverse: boolean): Promise<boolean> => {
+    const scanIn = async (rows: LeaseRows, fromMs: number, toMs: number, reverse: boolean): Promise<boolean> => {
       for (const limit of [firstRows, scannedMax]) {
         let count = 0
         for await (const [, { lease }] of rows.messages.list({
@@ -78,6 +91,10 @@ export class Rivals {
         }
         if (count < limit) break
       }
+      return false
+    }
+    const scan = async (fromMs: number, toMs: number, reverse: boolean): Promise<boolean> => {
+      for (const rows of views) if (await scanIn(rows, fromMs, toMs, reverse)) return true
       return false
     }
     const sinceMs = Math.max(queueMsOf(previousTake), nowMs - crowdedMs)

@@ -7,6 +7,7 @@
  */
 
 import type { KvTransaction } from "@reefkv/client/facade"
+import { winnerCommitTs } from "@reefkv/client/internal"
 import {
   attemptsOf,
   dueMsOf,
@@ -37,8 +38,9 @@ import { keyAt, momentMs } from "./keyOrder.ts"
 import { crashesOfSuspect } from "./PoisonMessages.ts"
 import type { PromoterOptions } from "./Promoter.ts"
 import { moveToLanes, Promotions, type TakeRows } from "./Promotions.ts"
+import type { QueueHost } from "./QueueHost.ts"
 import { holderOf, QueueRows, type Stored, without } from "./QueueRows.ts"
-import { Rivals } from "./Rivals.ts"
+import { type LeaseRows, Rivals } from "./Rivals.ts"
 import type { TakeState } from "./TakeState.ts"
 
 /**
@@ -64,7 +66,7 @@ const horizonFactor = 8
 
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
-export interface TakerOptions extends PromoterOptions {
+export interface TakerOptions extends PromoterOptions, Pick<QueueHost, "snapshot"> {
   readonly shapes: Shapes
   readonly process: string
   readonly attemptsMax: number
@@ -138,11 +140,22 @@ export class Taker {
       const run = await this.begin(txn, free, finished)
       const isRerun = runs++ > 0
       this.rivals.onAttempt(run.timestamp, isRerun)
-      const skip = isRerun ? await this.rivals.jumpAfterConflict(run.rows, free, run.nowMs) : 0
+      const skip = isRerun ? await this.rivals.jumpAfterConflict(this.rowsAtConflict(txn, run), free, run.nowMs) : 0
       return { batch: await this.finishAndTake(run, free, finished, skip), nowMs: run.nowMs, progress: run.progress }
     })
     state.onCommit(progress, nowMs)
     return { ...batch, isBlocked: heads.blocked.size > 0 && !state.last.isFull }
+  }
+
+  /**
+   * The rows just after and just before the commit that has won the conflict, because the lease of a short job is gone
+   * by now. A rival's take has written that lease, and the end of its job has deleted it.
+   */
+  private rowsAtConflict(txn: KvTransaction, run: Run): ReadonlyArray<LeaseRows> {
+    const { messages, snapshot } = this.options
+    const timestamp = winnerCommitTs(txn)
+    if (timestamp === undefined || timestamp > run.timestamp) return [run.rows]
+    return [timestamp, timestamp - 1n].map((at) => ({ messages: snapshot({ timestamp: at }).in(messages) }))
   }
 
   private async begin(txn: KvTransaction, free: number, finished: ReadonlyArray<Stored>): Promise<Run> {

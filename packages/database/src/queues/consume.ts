@@ -126,6 +126,7 @@ export const consume = <Input, Output>(
     process: processName,
     processed,
     shapes,
+    snapshot: host.snapshot,
     stopped,
     version: migrations.length
   }

@@ -84,7 +84,7 @@ test("a consumer remembers a rival whose leases are gone before the next scan", 
   const rivals = new Rivals(30_000)
   rivals.onAttempt(1n, false)
   const skips: Array<boolean> = []
-  for (const nowMs of [0, 10, 20, 2_000]) skips.push((await rivals.jumpAfterConflict(rows as never, 1, nowMs)) > 0)
+  for (const nowMs of [0, 10, 20, 2_000]) skips.push((await rivals.jumpAfterConflict([rows] as never, 1, nowMs)) > 0)
   expect(skips).toEqual([false, true, true, false])
 })
 
@@ -433,9 +433,9 @@ test("jobs keep their order and their whole timeout while they confirm their lea
     if (signal.aborted) timedOut.push(value)
   }
   const timedOut: Array<string> = []
-  let delayMs = 3_000
+  let renewals = 0
   // An earlier renewal takes longer than a later one.
-  const afterCommit = (result) => result?.hasMessage && pause((delayMs *= 0.8))
+  const afterCommit = (result) => result?.hasMessage && pause(3_000 * 0.8 ** ++renewals)
   stepping({ afterCommit }).in(work).consume(handle, { concurrency: 4, timeout: "50s", retry: "1h" })
   await pause(300_000)
   expect([ran, timedOut]).toEqual([values.map((value) => `${value} 1`), ["3"]])
@@ -456,4 +456,41 @@ test("a renewal in a paused queue does not let a job start whose lease had ended
     .consume(({ value }) => void ran.push(value), { concurrency: 2 })
   await pause(100_000)
   expect([ran, await operator.counts()]).toEqual([[], { ...none, waiting: 2 }])
+})
+
+const conflictingTakes = async (rival: "consumes" | "cancels", changes = {}) => {
+  using _ = spyOn(Math, "random").mockReturnValue(0.5)
+  await sendAll(100)
+  const ran: Array<string> = []
+  const failures: Array<unknown> = []
+  const fast = stepping({ beforeCommit: (result) => result?.batch && pause(2) })
+  if (rival === "consumes") fast.in(work).consume((job) => fast.transaction((tx) => job.done(tx)))
+  const transaction = (body, options) =>
+    world.store.transaction(async (txn) => {
+      const result = await body(txn)
+      if (rival === "cancels")
+        for (const id of takenIn(result)) if (Number(id) % 2 === 0) await fast.in(work).cancel(id)
+      await pause(5)
+      return result
+    }, options)
+  const slow = world.process({ onEvent: (event) => void failures.push(event) }, { transaction, ...changes })
+  slow.in(work).consume(({ value }) => void ran.push(value))
+  await pause(5_000)
+  return { failures, ran }
+}
+
+test("a consumer gets out of the way of a rival whose jobs take no time", async () => {
+  expect((await conflictingTakes("consumes")).ran.length).toBeGreaterThan(10)
+})
+
+test("a take continues after a conflict although the store no longer has the winner's snapshot", async () => {
+  let refusals = 0
+  const refuse = () => {
+    refusals += 1
+    throw new KvError({ reason: "too-old", message: "collected" })
+  }
+  const snapshot = (options) =>
+    options?.timestamp === undefined ? world.store.snapshot(options) : new Proxy({}, { get: () => refuse })
+  const { failures, ran } = await conflictingTakes("cancels", { snapshot })
+  expect([refusals > 0, failures, ran]).toEqual([true, [], Array.from({ length: 50 }, (_, i) => `${2 * i + 1}`)])
 })

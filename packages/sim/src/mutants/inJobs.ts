@@ -101,7 +101,7 @@ export const inJobs: MutantsByName = {
     what: "a single consumer skips messages after conflicts with cancels",
     workload: "job-order",
     in: "Rivals.jumpAfterConflict",
-    from: "!(await this.findsRival(rows, nowMs))",
+    from: "!(await this.findsRival(views, nowMs))",
     to: "false"
   },
   "slot-freed-before-outcome": {

@@ -57,6 +57,10 @@ export const stopPresumingIn = (txn: Transaction): void => {
 export const conflictingReadIn = (txn: Transaction): Uint8Array | undefined =>
   (txn as OpenTransaction).call.contention.readKey
 
+/** See `Contention.winnerCommitTs`. */
+export const winnerCommitTsIn = (txn: Transaction): bigint | undefined =>
+  (txn as OpenTransaction).call.contention.winnerCommitTs
+
 /** True if the store is in another process, so that each read costs a round trip. */
 export const isRemoteIn = (txn: Transaction): boolean =>
   (txn as OpenTransaction).parts.routing.stores.readNow === undefined

@@ -14,6 +14,8 @@ export class Contention {
   key: Uint8Array | undefined
   /** The key of the last conflict, if the failed attempt had read that key without writing or locking it. */
   readKey: Uint8Array | undefined
+  /** The commit timestamp of the last write that a prewrite of the call has conflicted with. */
+  winnerCommitTs: bigint | undefined
   /** The total time spent waiting for other transactions, and in attempts that ended in a conflict. */
   waitedMs = 0
   /**

@@ -137,6 +137,7 @@ const finalErrorOf = (txn: CommittingTxn, plan: CommitPlan, error: kvrpcpb.KeyEr
   const { codec } = txn.parts.routing
   const { abort, alreadyExist, assertionFailed, conflict, locked } = error
   if (conflict !== undefined) {
+    txn.call.contention.winnerCommitTs = conflict.conflictCommitTs || undefined
     return txn.lostTo(conflict.conflictTs, codec.decodeKey(conflict.key), "was changed by another transaction")
   }
   const existing = alreadyExist ?? assertionFailed
