@@ -93,10 +93,27 @@ describe.skipIf(!hasCommit(release))("0.12", () => {
       let outcome: string | undefined
       void reasonOf(now.db.upgrade(now.slides(shift))).then((reason) => (outcome = reason))
       for (const table = old.db.in(old.slides(shift)); outcome === undefined; await Bun.sleep(10)) {
-        expect(await reasonOf(table.insert(-1, { at: 5_300 }))).toBe("taken")
+        expect(["taken", "other-shape"]).toContain(await reasonOf(table.insert(-1, { at: 5_300 })))
       }
       expect(outcome).toBe("done")
       await expectWorking(old.slides(shift), 5_296)
+    },
+    timeoutMs
+  )
+
+  test(
+    "with a migration without down is refused while the index is suspended, and works afterwards",
+    async () => {
+      await fill()
+      const table = old.db.in(old.slides(shift.up))
+      await table.put(0, { at: -5 })
+      let outcome: string | undefined
+      void reasonOf(now.db.indexed(now.slides(shift.up))).then((reason) => (outcome = reason))
+      const reasons = new Set()
+      for (; outcome === undefined; await Bun.sleep(10)) reasons.add(await reasonOf(table.insert(-1, { at: -5 })))
+      expect(outcome).toBe("done")
+      expect(reasons).toEqual(new Set(["taken", "other-shape"]))
+      await expectWorking(old.slides(shift.up), 5_296)
     },
     timeoutMs
   )

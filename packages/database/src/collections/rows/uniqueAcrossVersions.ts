@@ -3,42 +3,32 @@
  * the field can have another name or another value.
  *
  * The invariant: a write commits only if no other live row has its unique value, as the writing program reads that row.
- * - If `keeps` or `renames` states the field's name in each version that rows can have, the indexes of those names
- *   decide. That costs one read per version.
- * - Otherwise all rows are scanned, and such writes commit one at a time. An index cannot decide, because nothing says
- *   that `up` gives different results for different values. A suspended index is replaced by the scan too.
+ * 1. If `keeps` or `renames` states the field's name in each version that rows can have, the indexes of those names
+ *    decide. That costs one read per version.
+ * 2. Otherwise `down(value)` is looked up in the old index of the field. That misses the irregular rows, whose entry is
+ *    not the one that a lookup of their migrated value reads, such as "A" if `up` converts to lower case. So the write
+ *    also reads all rows of a small collection, or the irregular rows that a shared scan has found (IrregularRows.ts).
+ * 3. If there is no such index, or it is suspended, or too many rows are irregular, the write scans all rows. Such
+ *    writes commit one at a time.
  *
- * Two cases are outside the invariant, and deploys.md states them. The older program cannot check the new form, so
- * `upgrade` looks for its duplicates. After a migration without `down`, the old rows count only once they are rewritten.
+ * The gap is in case 2, in a large collection: a write misses an irregular row that the scan has not seen, because the
+ * older program has written it later, or the scan has not reached it. Case 2 also assumes there that `down` computes the
+ * old value from this field alone. `upgrade` refuses these duplicates, like those of the older program, which cannot
+ * check the new form. After a migration without `down`, the old rows count only once they are rewritten.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
-import {
-  copyOf,
-  decodeRow,
-  decodeValue,
-  indexNameWith,
-  indexOf,
-  isLiteralInShape,
-  optionsOfIndex,
-  type Row,
-  rowKeyOf,
-  rowsOf,
-  tuplesWith,
-  uniqueCheckKey
-} from "@reefkv/format/internal"
+import type { Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import { recordedView, unrecordedView } from "@reefkv/client/internal"
+import { decodeRow, decodeValue, join, rowsOf, tuplesWith, uniqueCheckKey } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { onRowsRead } from "../../calls/CallMeter.ts"
-import { CollectionError } from "../../errors/errors.ts"
-import { orElse } from "../../schemas/compare.ts"
-import { migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
+import { pageBytesMax } from "../../store/PageSize.ts"
 import { entryPages } from "../../store/read.ts"
-import { areSameEntries, entriesOf, fieldsOf } from "../definitions/indexEntries.ts"
-import { unchangedSince } from "../definitions/references.ts"
-import { type AnyCollection, isFreshIn, type Need, needsOf, olderFieldsOf } from "../shapes/fitShape.ts"
+import { areSameEntries } from "../definitions/indexEntries.ts"
+import { type AnyCollection, type Need, needsOf, olderFieldsOf } from "../shapes/fitShape.ts"
 import type { Shape } from "../shapes/shapes.ts"
-import { isDroppedIn, suspendedIn } from "../shapes/storedShape.ts"
+import { readShape, suspendedIn } from "../shapes/storedShape.ts"
 import { declaredNameOf } from "../shapes/twinIndex.ts"
-import { valueToStore } from "./readValue.ts"
+import { Forms, idOf, oldestOf } from "./Forms.ts"
 import { findRow, takenError, writeRow } from "./writeRow.ts"
 
 export interface NewRow {
@@ -49,9 +39,8 @@ export interface NewRow {
   readonly before?: unknown
 }
 
-/** The oldest version in which the index entries of a row can have been computed. */
-const oldestOf = ({ migrations }: AnyCollection, { stored, version }: Shape): number =>
-  Math.max(Math.min(version, stored.upgradingFrom ?? version), oldestVersionOf(migrations))
+/** Each write reads a collection of up to this many rows, if they fit into one page. */
+const smallRowsMax = 256
 
 export const hasSeveralForms = (definition: AnyCollection, shape: Shape): boolean =>
   oldestOf(definition, shape) < definition.migrations.length || suspendedIn(shape.stored).length > 0
@@ -66,18 +55,29 @@ export const checkUniqueAcrossVersions = async (
   shape: Shape,
   rows: ReadonlyArray<NewRow>
 ): Promise<void> => {
-  const { stored, version } = shape
   const check = new UniqueCheck(txn, definition, shape, rows)
-  for (const need of await needsOf(definition)) {
-    if (!need.unique || need.migrations <= oldestOf(definition, shape) || isDroppedIn(stored, need)) continue
-    // The usual check suffices once the rows are rewritten, although an interrupted upgrade has left its mark.
-    const isWhole = stored.unique.some((name) => declaredNameOf(name) === need.field)
-    if (!(isWhole && need.migrations <= version && isFreshIn(stored, need))) await check.checkDeclared(need)
-  }
-  for (const name of suspendedIn(stored)) {
-    for (const row of check.changed(declaredNameOf(name), version)) check.addToScan(row)
+  for (const need of check.forms.changing(await needsOf(definition))) await check.checkDeclared(need)
+  for (const name of suspendedIn(shape.stored)) {
+    for (const row of check.changed(declaredNameOf(name), shape.version)) check.addToScan(row, true)
   }
   await check.scan()
+}
+
+/** Looks for the irregular rows again, if the definition's writes depend on them. */
+export const refreshIrregularRows = async (reader: KvSnapshot, definition: AnyCollection, shape: Shape) => {
+  const forms = new Forms(definition, shape)
+  const needs = forms.unlisted(await needsOf(definition))
+  const isLarge = needs.length > 0 && (await rowsIfSmall(reader, definition.name)) === undefined
+  await shape.shapes.irregular?.refresh(definition, shape.stored, isLarge ? forms.missedValues(needs) : undefined)
+}
+
+const rowsIfSmall = async (reader: KvSnapshot, collection: string): Promise<ReadonlyArray<Entry> | undefined> => {
+  const rows: Array<Entry> = []
+  for await (const page of entryPages(reader, tuplesWith(rowsOf(collection)), smallRowsMax + 1, false)) {
+    rows.push(...page)
+  }
+  const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0)
+  return rows.length <= smallRowsMax && bytes <= pageBytesMax ? rows : undefined
 }
 
 /** A new row whose values in the index `field` have changed. `values` are those of the form of `version`. */
@@ -95,9 +95,9 @@ class UniqueCheck {
   private readonly definition: AnyCollection
   private readonly shape: Shape
   private readonly rows: ReadonlyArray<NewRow>
+  readonly forms: Forms
+  private needsAllRows = false
   private readonly written: ReadonlySet<string>
-  /** The versions that rows can have. */
-  private readonly versions: Array<number> = []
   /** What the scan looks for: for each index and version, the claims by the `mapKey` of their values. */
   private readonly open = new Map<string, Pick<Claim, "field" | "version"> & { readonly claims: Map<string, Claim> }>()
 
@@ -106,47 +106,48 @@ class UniqueCheck {
     this.definition = definition
     this.shape = shape
     this.rows = rows
+    this.forms = new Forms(definition, shape)
     this.written = new Set(rows.map(({ packed }) => mapKey(packed)))
-    // The upgrade of an earlier release lets other processes write the newest form before this one has read the shape
-    // that allows it.
-    const newest = shape.stored.upgradingFrom === undefined ? shape.stored.migrations : definition.migrations.length
-    for (let version = oldestOf(definition, shape); version <= newest; version++) this.versions.push(version)
   }
 
   changed(field: string, version: number): ReadonlyArray<Claim> {
     return this.rows.flatMap(({ before, encoded, packed }) => {
       const value = decodeValue(encoded)
-      const values = this.valuesIn(field, this.formOf(value, version), packed)
-      const old = before === undefined ? [] : this.valuesIn(field, this.formOf(before, version), packed)
+      const values = this.forms.valuesIn(field, this.forms.formOf(value, version), packed)
+      const old = before === undefined ? [] : this.forms.valuesIn(field, this.forms.formOf(before, version), packed)
       return values.length === 0 || areSameEntries(values, old) ? [] : { field, version, packed, value, values }
     })
   }
 
   async checkDeclared(need: Need): Promise<void> {
-    const { shape, versions } = this
-    const indexes = versions.map((version) => this.indexFor(need, version))
-    for (const claim of this.changed(need.field, this.definition.migrations.length)) {
-      let isDecided = true
-      for (const [at, version] of versions.entries()) {
-        const [name, form] = [indexes[at], this.formOf(claim.value, version)]
-        if (name && areSameEntries(this.valuesIn(declaredNameOf(name), form, claim.packed), claim.values)) {
-          for (const holder of await this.holdersOf([name], form, version, claim))
-            await this.refuseHolder(claim, holder)
-          continue
-        }
-        isDecided = false
+    const { definition, forms, shape } = this
+    const indexes = forms.versions.map((version) => forms.indexFor(need, version))
+    for (const claim of this.changed(need.field, definition.migrations.length)) {
+      let [isListed, hasIndex] = [true, true]
+      for (const [at, version] of forms.versions.entries()) {
+        const [name, form] = [indexes[at], forms.formOf(claim.value, version)]
+        const isSame = name && areSameEntries(forms.valuesIn(declaredNameOf(name), form, claim.packed), claim.values)
+        const names = isSame ? [name] : forms.sourcesOf(need, version, form, claim.packed, claim.values)
+        for (const holder of await this.holdersOf(names, form, version, claim)) await this.refuseHolder(claim, holder)
+        isListed &&= Boolean(isSame)
+        if (names.length > 0) continue
+        hasIndex = false
         // Conflict also with a writer that does not scan, such as the older program.
         if (version !== shape.version) await this.holdersOf(shape.stored.unique, form, version, claim)
       }
-      if (!isDecided) this.addToScan(claim)
+      if (isListed) continue
+      if (olderFieldsOf(definition.migrations, need, shape.version) === undefined)
+        shape.shapes.reportUnused(definition, shape.stored, need)
+      this.addToScan(claim, !hasIndex || !indexes.includes(undefined))
     }
   }
 
-  addToScan(claim: Claim): void {
+  addToScan(claim: Claim, needsAllRows: boolean): void {
     const { field, packed, values, version } = claim
     const name = `${version} ${field}`
     const claims = this.open.get(name)?.claims ?? new Map<string, Claim>()
     this.open.set(name, { field, version, claims })
+    this.needsAllRows ||= needsAllRows
     for (const id of values.map(mapKey)) {
       const holder = claims.get(id)?.packed ?? packed
       if (Buffer.compare(holder, packed) !== 0) throw takenError(this.shape.target, field, packed, holder)
@@ -155,50 +156,68 @@ class UniqueCheck {
   }
 
   async scan(): Promise<void> {
-    const { definition, open, txn } = this
-    if (open.size === 0) return
+    const { definition, txn } = this
+    if (this.open.size === 0) return
+    const sharedKey = uniqueCheckKey(definition.name)
+    const claims = [...this.open.values()].flatMap((one) => [...new Set(one.claims.values())])
+    // Two writers of a value conflict at this key, even if they use different indexes, or one of them uses none.
+    for (const { values } of claims) for (const value of values) txn.delete(join(sharedKey, value))
+    if (!this.needsAllRows && (await this.checkIrregular(claims))) return
     // Write a shared key, so that two transactions that both scan all rows conflict. Neither scan would see the other
     // transaction's new rows.
-    txn.delete(uniqueCheckKey(definition.name))
-    const prefix = rowsOf(definition.name)
-    for await (const page of entryPages(txn, tuplesWith(prefix), Number.POSITIVE_INFINITY, false)) {
-      onRowsRead(txn, page.length)
-      for (const [key, bytes] of page) {
-        const holder = key.subarray(prefix.length)
-        if (this.written.has(mapKey(holder))) continue
-        for (const { claims, field, version } of open.values()) {
-          for (const id of await this.storedValues(field, version, holder, decodeRow(bytes))) {
-            const claim = claims.get(id)
-            if (claim !== undefined) await this.refuseHolder(claim, holder.slice())
-          }
+    txn.delete(sharedKey)
+    for await (const page of entryPages(txn, tuplesWith(rowsOf(definition.name)), Number.POSITIVE_INFINITY, false)) {
+      await this.compare(page)
+    }
+  }
+
+  /** Checks the rows that the indexes can have missed. Returns false if they are not known. */
+  private async checkIrregular(claims: ReadonlyArray<Claim>): Promise<boolean> {
+    const { definition, forms, shape, txn } = this
+    const { irregular } = shape.shapes
+    if (irregular === undefined) return false
+    let { stored } = shape
+    if (stored.upgradingFrom !== undefined) {
+      // Rely on the shape of the snapshot, which tells whether it has the older program's last writes (`outlastScans`).
+      const view = recordedView(txn)
+      stored = (await readShape(view, definition.name).finally(view.release)) ?? stored
+    }
+    if (!irregular.hasScan(definition)) {
+      const view = unrecordedView(txn)
+      const rows = await rowsIfSmall(view, definition.name).finally(view.release)
+      if (rows !== undefined) return this.compare(rows).then(() => true)
+    }
+    const missed = forms.missedValues(forms.unlisted(await needsOf(definition)))
+    const scan = await irregular.forWrite(definition, stored, missed)
+    for (const claim of claims) {
+      for (const value of claim.values) {
+        const holders = scan.holdersOf(idOf(claim.field, mapKey(value)))
+        if (holders === undefined) return false
+        for (const holder of holders) if (!this.written.has(mapKey(holder))) await this.refuseHolder(claim, holder)
+      }
+    }
+    return true
+  }
+
+  private async compare(rows: ReadonlyArray<Entry>): Promise<void> {
+    const { length } = rowsOf(this.definition.name)
+    onRowsRead(this.txn, rows.length)
+    for (const [key, bytes] of rows) {
+      const holder = key.subarray(length)
+      if (this.written.has(mapKey(holder))) continue
+      for (const { claims, field, version } of this.open.values()) {
+        for (const id of await this.forms.storedValues(field, version, holder, decodeRow(bytes))) {
+          const claim = claims.get(id)
+          if (claim !== undefined) await this.refuseHolder(claim, holder.slice())
         }
       }
     }
   }
 
-  /** Returns the stored unique index that has the field's values for all rows of this version, if there is one. */
-  private indexFor(need: Need, version: number): string | undefined {
-    const { migrations } = this.definition
-    const { stored } = this.shape
-    const fields = olderFieldsOf(migrations, need, version)
-    if (fields === undefined) return undefined
-    // An index that a running upgrade adds is usable for the newer versions, because the upgrade fills it before the
-    // first row in such a version is written.
-    const added = version > stored.migrations ? stored.adding.filter(({ unique }) => unique) : []
-    // Rows that are older than all of `versions` must have been rewritten for the oldest index.
-    const since = version === this.versions[0] ? unchangedSince(migrations.slice(0, version), fields) : 0
-    return [...stored.unique, ...added.map(({ field }) => field)].find(
-      (name) =>
-        fieldsOf(declaredNameOf(name)).join() === fields.join() &&
-        optionsOfIndex(name).ignoreCase === optionsOfIndex(need.field).ignoreCase &&
-        isFreshIn(stored, { field: declaredNameOf(name), migrations: since, hasDefault: false })
-    )
-  }
-
   /** Returns the keys of the other rows that own the entries which `form` has in the indexes. */
   private async holdersOf(names: ReadonlyArray<string>, form: unknown, version: number, { packed }: Claim) {
     const { shape, txn } = this
-    const entries = names.flatMap((name) => this.entriesIn(name, form, packed))
+    const entries = names.flatMap((name) => this.forms.entriesIn(name, form, packed))
     const holders = entries.length === 0 ? [] : await txn.getMany(entries)
     // Rewrite the entries of each other version, so that two processes that write the same value in different forms
     // conflict.
@@ -219,45 +238,7 @@ class UniqueCheck {
     const row = await findRow(txn, this.definition.name, holder)
     if (row === undefined) return
     if (row.isExpired) return writeRow(txn, shape.target, holder, row, undefined)
-    const held = await this.storedValues(field, version, holder, row)
+    const held = await this.forms.storedValues(field, version, holder, row)
     if (values.some((one) => held.includes(mapKey(one)))) throw takenError(shape.target, field, packed, holder)
-  }
-
-  /** Returns the `mapKey` of each value that a stored row has in the index, in the form of `version`. */
-  private async storedValues(field: string, version: number, packed: Uint8Array, row: Row) {
-    const { migrations, name: collection } = this.definition
-    try {
-      const form =
-        version === migrations.length
-          ? await valueToStore(this.definition, row, rowKeyOf(collection, packed))
-          : migrated(migrations, decodeValue(row.encoded), row.version, version, () => ({ collection }))
-      return this.valuesIn(field, form, packed).map(mapKey)
-    } catch (error) {
-      // A row whose migration fails has no value in this form. It must not stop the writes that correct such rows.
-      if (error instanceof CollectionError && error.reason === "invalid-value") return []
-      throw error
-    }
-  }
-
-  /** Converts a value of the newest version. Returns undefined if `down` fails, which it may after an upgrade. */
-  private formOf(value: unknown, version: number): unknown {
-    const { migrations, name: collection } = this.definition
-    if (version === migrations.length) return value
-    return orElse(
-      () => migrated(migrations, copyOf(value), migrations.length, version, () => ({ collection })),
-      undefined
-    )
-  }
-
-  private entriesIn(field: string, value: unknown, packed: Uint8Array): ReadonlyArray<Uint8Array> {
-    const index = { field, isUnique: true, isLiteral: isLiteralInShape(this.shape.stored, field) }
-    return entriesOf(this.definition.name, index, value, packed)
-  }
-
-  /** Leaves out nulls. A null never violates uniqueness, so it must not cause any row to be read. */
-  private valuesIn(name: string, value: unknown, packed: Uint8Array): ReadonlyArray<Uint8Array> {
-    const field = indexNameWith(fieldsOf(name), { ...optionsOfIndex(name), nulls: false })
-    const { length } = indexOf(this.definition.name, field)
-    return this.entriesIn(field, value, packed).map((entry) => entry.subarray(length))
   }
 }

@@ -12,7 +12,9 @@ import { fenced } from "../../locks/fenced.ts"
 import { withLock } from "../../locks/lock.ts"
 import { nameOf } from "../definitions/indexEntries.ts"
 import { serves, shownReference } from "../definitions/references.ts"
+import { refreshIrregularRows } from "../rows/uniqueAcrossVersions.ts"
 import { type AnyCollection, demandsOf, dueIn, isComplete, needsOf } from "../shapes/fitShape.ts"
+import { IrregularRows } from "../shapes/IrregularRows.ts"
 import { shared } from "../shapes/shared.ts"
 import { referencesNeeding } from "../shapes/storedReferences.ts"
 import {
@@ -40,17 +42,20 @@ export class Indexer {
   private readonly background: Background
   private readonly onEvent: OnEvent
   private readonly running = new Map<AnyCollection, Promise<void>>()
+  /** The runs that may suspend an index. Their callers must not join a run that may not. */
+  private readonly suspending = new Map<AnyCollection, Promise<void>>()
 
   constructor(work: ShapeWork, background: Background, onEvent: OnEvent) {
     this.work = work
     this.background = background
     this.onEvent = onEvent
+    work.shapes.irregular = new IrregularRows(work.store, background, onEvent)
   }
 
   /**
    * Resolves when all indexes of the definition are ready. Declared indexes that were dropped earlier are built again.
    */
-  async indexed(definition: AnyCollection): Promise<void> {
+  async indexed(definition: AnyCollection, maySuspend = true): Promise<void> {
     const { shapes, store } = this.work
     await shapes.check(definition, true)
     const needs = await needsOf(definition)
@@ -59,11 +64,12 @@ export class Indexer {
       return others.length === dropped.length ? undefined : { dropped: others }
     })
     await shapes.forWrite(definition)
-    await this.complete(definition)
+    await this.complete(definition, maySuspend)
+    await refreshIrregularRows(store.snapshot(), definition, await shapes.forWrite(definition))
   }
 
-  /** Resolves when no work on the indexes of the definition is left. */
-  async complete(definition: AnyCollection): Promise<void> {
+  /** Resolves when no work on the indexes of the definition is left. For `maySuspend`, see suspendIndexes.ts. */
+  async complete(definition: AnyCollection, maySuspend = false): Promise<void> {
     const { shapes } = this.work
     const demands = await demandsOf(definition)
     for (;;) {
@@ -71,7 +77,7 @@ export class Indexer {
       const shape = await shapes.declare(definition)
       if (isComplete(shape, demands) && !(writesOwnForm(shape, definition) && suspendedIn(shape).length > 0))
         return closeGaps(this.pacer.paced(this.work, definition.name), definition)
-      await shared(this.running, definition, () => this.fill(definition))
+      await shared(maySuspend ? this.suspending : this.running, definition, () => this.fill(definition, maySuspend))
     }
   }
 
@@ -102,7 +108,7 @@ export class Indexer {
     await shapes.check(definition)
     // Build the declared index first, because until then the old index must keep the values unique and serve the
     // references. If the rows do not fit the declared index, the old index stays.
-    if (isReplaced && (declared.unique || before.references !== undefined)) await this.indexed(definition)
+    if (isReplaced && (declared.unique || before.references !== undefined)) await this.indexed(definition, false)
     const isUnwanted = (one: IndexKind) =>
       hasOtherOptions(one) || (one.field === declared?.field && one.unique && !declared.unique)
     const isFound = await updateShape(store, collection, (shape) => {
@@ -162,7 +168,7 @@ export class Indexer {
     )
   }
 
-  private fill(definition: AnyCollection): Promise<void> {
+  private fill(definition: AnyCollection, maySuspend: boolean): Promise<void> {
     const { name: collection } = definition
     return this.alone(collection, async (locked) => {
       // Fill a unique index without pauses, because until it is filled, programs can write duplicates that make the
@@ -174,7 +180,7 @@ export class Indexer {
       work.shapes.forget(collection)
       await work.shapes.declare(definition)
       // Migrate the rows before the backfill, because a row may fit an added index only after its migrations.
-      await reindex(work, definition)
+      await reindex(work, definition, maySuspend)
       const needs = await needsOf(definition)
       const onAbsent = (field: string) => work.shapes.unstored.onUnindexed(definition, field)
       // Leave a suspended index to the program that rewrites its rows, because the backfill would fail before that.
@@ -183,7 +189,8 @@ export class Indexer {
         writesOwnForm(shape, definition) ||
         dueIn(shape, needs).some((need) => need.field === declaredNameOf(index.field))
       for (const { error, field, unique } of await backfill(work, collection, isWanted, onAbsent)) {
-        if (needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))) throw error
+        const isDeclared = needs.some((need) => isSameKind(need, { field: declaredNameOf(field), unique }))
+        if (isDeclared || suspendedIn(await work.shapes.declare(definition)).includes(field)) throw error
       }
     })
   }

@@ -18,6 +18,7 @@ import {
   isDroppedIn,
   readShape,
   type StoredShape,
+  suspendedIn,
   targetOf,
   withState
 } from "../shapes/storedShape.ts"
@@ -34,7 +35,8 @@ export interface RefusedIndex extends AddedIndex {
 
 /**
  * Fills the wanted ones of the added indexes, and returns those that the rows do not fit, for example because two rows
- * have the same value in a unique field. Such an index is removed with its entries, so that it refuses no writes.
+ * have the same value in a unique field. Such an index is removed with its entries, so that it refuses no writes. A
+ * suspended index stays suspended instead, because it was in force before.
  */
 export const backfill = async (
   work: ShapeWork,
@@ -57,6 +59,7 @@ export const backfill = async (
       if (!(error instanceof CollectionError)) throw error
       refused.set(added.field, { ...added, error })
       await changeShape(store, collection, shape, withState(shape, added, "deletes"))
+      if (suspendedIn(shape).includes(added.field)) continue
       await removeIndexes(work, collection, ({ adding }, { field }) =>
         adding.some((one) => one.field === field && field === added.field)
       )

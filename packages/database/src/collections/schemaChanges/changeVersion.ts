@@ -125,7 +125,7 @@ export const upgrade = async (indexer: Indexer, definition: AnyCollection): Prom
     shapes.forget(collection)
     await outlastLease(work)
   })
-  await indexer.complete(definition)
+  await indexer.complete(definition, true)
   await indexer.alone(collection, async (work) => {
     await settleDefaults(work, definition)
     // The lock was released meanwhile, so the mark could belong to a later upgrade or downgrade of another process.

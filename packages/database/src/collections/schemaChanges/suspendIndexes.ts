@@ -4,7 +4,9 @@
  * of the rows avoids that, because a migration can also swap two values.
  *
  * Such an index is suspended: it goes back to the state `deletes` of shapes.ts, in which it refuses nothing, and is
- * filled again after the rewrite. Until then, writes enforce it by a scan; see uniqueAcrossVersions.ts.
+ * filled again after the rewrite. Until then, writes enforce it by a scan; see uniqueAcrossVersions.ts. Earlier
+ * releases do not scan, and are locked out (storedShape.ts). So only a call of the program may suspend an index, never
+ * the background work that a write starts.
  */
 import { plainNameOf } from "@reefkv/format/internal"
 import { CollectionError } from "../../errors/errors.ts"

@@ -1,5 +1,6 @@
 /** A migration admits no duplicate, hides no row from a search, and stops at no duplicate that does not exist. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { packKey, rowKeyOf } from "@reefkv/format/internal"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
@@ -413,5 +414,144 @@ describe("while an index is suspended", () => {
     await db.indexed(rows({ unique: ["a"], index: ["c"], migrations }))
     await db.downgrade(newer, { migrations: 0 })
     expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+  })
+
+  test("a downgrade is killed, and an upgrade keeps the index that only the older program declares", async () => {
+    const newer = rows({ migrations: [reversal] })
+    await db.upgrade(newer)
+    // Store all rows in the new form, by way of values that no row has.
+    await db.in(newer).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: 1_000 + id }]))
+    await db.in(newer).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id }]))
+    let steps = 0
+    const dieAfterFirstPage = async () => {
+      if ((await shape()).adding[0]?.state === "deletes" && ++steps > 1) throw new Error("killed")
+    }
+    await expect(watched(() => {}, dieAfterFirstPage).downgrade(newer, { migrations: 0 })).rejects.toThrow("killed")
+    await db.upgrade(newer)
+    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+    expect(await db.checkIndexes(newer)).toMatchObject({ entries: 300, faults: 0 })
+  })
+
+  test("a failed rebuild is reported, and the index stays in force until it is repeated", async () => {
+    const newer = rows({ unique: ["a"], migrations: [reversal.up] })
+    const plantDuplicate = async ({ adding }) => {
+      if (adding[0]?.state !== "deletes" || (await db.in(newer).get(-1))) return
+      await world.store.transaction(async (txn) => {
+        const row = await txn.get(rowKeyOf("rows", packKey([7])))
+        txn.put(rowKeyOf("rows", packKey([-1])), row)
+      })
+    }
+    expect(await reasonOf(watched(plantDuplicate).indexed(newer))).toBe("taken")
+    expect(await shape()).toMatchObject({ suspended: ["a"] })
+    expect(await reasonOf(world.process().in(newer).insert(-2, { a: 5 }))).toBe("taken")
+    await db.in(newer).delete(-1)
+    await db.indexed(newer)
+    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+  })
+})
+
+test("the background work of a write suspends no index", async () => {
+  await db.in(first).putMany([0, 1, 2].map((id) => [id, { a: id }]))
+  const newer = rows({ unique: ["a"], migrations: [({ a }) => ({ a: a + 1 })] })
+  const ended = Promise.withResolvers()
+  await world
+    .process({ onEvent: ({ type }) => ended.resolve(type) })
+    .in(newer)
+    .put(9, { a: 9 })
+  expect(await ended.promise).toBe("index-refused")
+  expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+  await db.indexed(newer)
+  expect(await db.in(newer).getBy("a", 1)).toEqual([[0], { a: 1 }])
+})
+
+describe("a unique field that a pending migration does not list", () => {
+  const fill = (count: number) =>
+    db.in(first).putMany(Array.from({ length: count }, (_, id) => [id, { a: id % 100 === 7 ? `V${id}` : `v${id}` }]))
+  const insert = (key, a, from = db) => reasonOf(from.in(folded).insert(key, { a }))
+
+  test.each([300, 1_200])(
+    "makes a write read no other row of %d, and no write conflict with another",
+    async (count) => {
+      await fill(count)
+      const others = []
+      const up = (row) => {
+        if (!row.a?.startsWith("new") && row.a !== undefined) others.push(row.a)
+        return fold.up(row)
+      }
+      const newer = rows({ unique: ["a"], migrations: [{ ...fold, up }] })
+      const write = (id) => db.transaction((tx) => tx.in(newer).insert(-id, { a: `new${id}` }), { attempts: 1 })
+      await Promise.all([1, 2, 3, 4].map(write))
+      expect(others).toHaveLength(count)
+      await Promise.all([5, 6, 7, 8].map(write))
+      expect(others).toHaveLength(count)
+    }
+  )
+
+  test("is folded in a large collection", async () => {
+    await fill(300)
+    expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
+    await db.in(first).put(207, { a: "other" })
+    const both = await Promise.all([insert(-1, "v207"), insert(-2, "v207", world.process())])
+    expect(both.sort()).toEqual(["done", "taken"])
+  })
+
+  test("sees a later irregular value of the older program at once in a small collection", async () => {
+    await fill(200)
+    await insert(-1, "y")
+    await db.in(first).put(-2, { a: "X" })
+    expect(await insert(-3, "x")).toBe("taken")
+  })
+
+  test("sees it in a large collection after indexed, and upgrade refuses a duplicate from before", async () => {
+    await fill(300)
+    await insert(-1, "z")
+    await db.in(first).putMany(["X", "Y"].map((a) => [a.charCodeAt(0) + 1_000, { a }]))
+    expect(await insert(-2, "y")).toBe("done")
+    await db.indexed(folded)
+    expect(await insert(-3, "x")).toBe("taken")
+    expect(await reasonOf(db.upgrade(folded))).toBe("taken")
+  })
+
+  test("sees it in a large collection when an upgrade has locked the older program out", async () => {
+    await fill(300)
+    const older = world.process().in(first)
+    let steps = 0
+    let outcome: string | undefined
+    const step = async ({ downgradingTo }) => {
+      if (downgradingTo === undefined) return
+      if (++steps > 1) outcome ??= await insert(-3, "x")
+      else await insert(-1, "y").then(() => older.put(-2, { a: "X" }))
+    }
+    await watched(step, async () => void (await reasonOf(older.delete(-9)))).upgrade(folded)
+    expect(outcome).toBe("taken")
+  })
+
+  test("is not looked up in an index that has the value by chance", async () => {
+    await db.in(first).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id, c: id }]))
+    const table = db.in(rows({ unique: ["d"], migrations: [{ ...rename("c", "d"), renames: {} }] }))
+    await table.insert(-1, { a: 500, d: 500 })
+    await table.insert(-2, { a: 501, d: 600 })
+    expect(await reasonOf(table.insert(-3, { a: 600, d: 600 }))).toBe("taken")
+  })
+
+  test("is reported once, and so is a failure of the scan, which is then resumed", async () => {
+    await fill(300)
+    const events = []
+    let isBroken = false
+    const snapshot = () => {
+      const real = world.store.snapshot()
+      const scan = () => {
+        throw new Error("unreadable")
+      }
+      return isBroken ? { ...real, scan } : real
+    }
+    const own = world.process({ onEvent: (event) => events.push(event) }, { snapshot })
+    isBroken = true
+    expect([await insert(-1, "x", own), await insert(-2, "v8", own)]).toEqual(["done", "taken"])
+    isBroken = false
+    await world.clock.pause(11_000)
+    expect(await insert(-2, "v207", own)).toBe("taken")
+    expect(events.map(({ type }) => type)).toEqual(["index-unused", "failed"])
+    expect(events[0].message).toContain("name it in keeps or renames")
   })
 })
