@@ -42,8 +42,10 @@ export class Indexer {
   private readonly background: Background
   private readonly onEvent: OnEvent
   private readonly running = new Map<AnyCollection, Promise<void>>()
-  /** The runs that may suspend an index. Their callers must not join a run that may not. */
-  private readonly suspending = new Map<AnyCollection, Promise<void>>()
+  /** The calls in progress that may suspend an index. They share their runs with the background work. */
+  private readonly suspenders = new Set<{ readonly definition: AnyCollection }>()
+  /** The errors of the runs that stopped because no such call was in progress. */
+  private readonly declined = new WeakSet<CollectionError>()
 
   constructor(work: ShapeWork, background: Background, onEvent: OnEvent) {
     this.work = work
@@ -71,13 +73,24 @@ export class Indexer {
   /** Resolves when no work on the indexes of the definition is left. For `maySuspend`, see suspendIndexes.ts. */
   async complete(definition: AnyCollection, maySuspend = false): Promise<void> {
     const { shapes } = this.work
-    const demands = await demandsOf(definition)
-    for (;;) {
-      shapes.forget(definition.name)
-      const shape = await shapes.declare(definition)
-      if (isComplete(shape, demands) && !(writesOwnForm(shape, definition) && suspendedIn(shape).length > 0))
-        return closeGaps(this.pacer.paced(this.work, definition.name), definition)
-      await shared(maySuspend ? this.suspending : this.running, definition, () => this.fill(definition, maySuspend))
+    const call = { definition }
+    if (maySuspend) this.suspenders.add(call)
+    try {
+      const demands = await demandsOf(definition)
+      for (;;) {
+        shapes.forget(definition.name)
+        const shape = await shapes.declare(definition)
+        if (isComplete(shape, demands) && !(writesOwnForm(shape, definition) && suspendedIn(shape).length > 0))
+          return await closeGaps(this.pacer.paced(this.work, definition.name), definition)
+        try {
+          await shared(this.running, definition, () => this.fill(definition))
+        } catch (error) {
+          // The run can have stopped just before this call joined it.
+          if (!(maySuspend && error instanceof CollectionError && this.declined.has(error))) throw error
+        }
+      }
+    } finally {
+      this.suspenders.delete(call)
     }
   }
 
@@ -168,8 +181,13 @@ export class Indexer {
     )
   }
 
-  private fill(definition: AnyCollection, maySuspend: boolean): Promise<void> {
+  private fill(definition: AnyCollection): Promise<void> {
     const { name: collection } = definition
+    const maySuspend = (error: CollectionError) => {
+      const isCalled = [...this.suspenders].some((call) => call.definition === definition)
+      if (!isCalled) this.declined.add(error)
+      return isCalled
+    }
     return this.alone(collection, async (locked) => {
       // Fill a unique index without pauses, because until it is filled, programs can write duplicates that make the
       // filling fail.

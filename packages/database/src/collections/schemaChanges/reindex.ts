@@ -14,7 +14,7 @@ import { forEachRow, type Visit } from "./forEachRow.ts"
 import type { FormOf } from "./IndexDryRun.ts"
 import { reindexedValue, reindexRow } from "./reindexRow.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
-import { pastFalseDuplicates } from "./suspendIndexes.ts"
+import { type MaySuspend, pastFalseDuplicates } from "./suspendIndexes.ts"
 
 /**
  * The most gaps that one transaction closes. A gap is an entry that lists a row as lacking a defaulted field. The limit
@@ -54,10 +54,10 @@ const refreshRows = async (
 
 /**
  * Brings the stored rows up to date with the definition's indexes. Rejects with CollectionError if a migration fails,
- * or if its result has a wrong type or does not fit an index. Without `maySuspend`, it also rejects at a false
+ * or if its result has a wrong type or does not fit an index. Unless `maySuspend` agrees, it also rejects at a false
  * duplicate; see suspendIndexes.ts.
  */
-export const reindex = async (work: ShapeWork, definition: AnyCollection, maySuspend: boolean): Promise<void> => {
+export const reindex = async (work: ShapeWork, definition: AnyCollection, maySuspend: MaySuspend): Promise<void> => {
   const { store } = work
   const { name: collection } = definition
   const demands = await demandsOf(definition)
@@ -84,7 +84,7 @@ export const reindex = async (work: ShapeWork, definition: AnyCollection, maySus
     await outlastLease(work)
     const formOf: FormOf = (packed, row) => reindexedValue(definition, packed, row, writtenVersionOf(shape))
     const rewrite = () => refreshRows(work, definition, stale)
-    const filled = await (maySuspend ? pastFalseDuplicates(work, definition, formOf, rewrite) : rewrite())
+    const filled = await pastFalseDuplicates(work, definition, formOf, rewrite, maySuspend)
     const defaulted = shape.defaulted?.map((one) => {
       const own = defaults.find(({ field }) => field === one.field)
       if (own === undefined) return one

@@ -16,6 +16,9 @@ import { declaredNameOf } from "../shapes/twinIndex.ts"
 import { type FormOf, IndexDryRun } from "./IndexDryRun.ts"
 import { outlastLease, outlastScans, type ShapeWork } from "./ShapeWork.ts"
 
+/** Decides whether to get past the duplicate that has stopped a rewrite. */
+export type MaySuspend = (error: CollectionError) => boolean
+
 /**
  * Runs `rewrite`, which stores each row as `formOf` returns it. Rejects with `taken` only if two rows really have the
  * same value in that form. Must be called inside `Indexer.alone`, and be followed by a backfill.
@@ -24,7 +27,8 @@ export const pastFalseDuplicates = async <A>(
   work: ShapeWork,
   definition: AnyCollection,
   formOf: FormOf,
-  rewrite: () => Promise<A>
+  rewrite: () => Promise<A>,
+  maySuspend: MaySuspend = () => true
 ): Promise<A> => {
   const { name: collection } = definition
   // Each round suspends another index, so the loop ends.
@@ -32,7 +36,7 @@ export const pastFalseDuplicates = async <A>(
     try {
       return await rewrite()
     } catch (error) {
-      if (!(error instanceof CollectionError) || error.reason !== "taken") throw error
+      if (!(error instanceof CollectionError) || error.reason !== "taken" || !maySuspend(error)) throw error
       const shape = await readShape(work.store.snapshot(), collection)
       const index = (shape && targetOf(collection, shape))?.indexes.find(
         ({ field, isAddedTo, isUnique }) => isUnique && isAddedTo && plainNameOf(declaredNameOf(field)) === error.field

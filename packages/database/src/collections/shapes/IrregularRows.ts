@@ -3,12 +3,12 @@
  * definition share one scan, which runs outside of their transactions. A remembered row is only a candidate, because it
  * can have changed since.
  */
-import type { ByteStore } from "@reefkv/client/facade"
-import { type Range, type Row, rowsOf, tuplesWith } from "@reefkv/format/internal"
-import type { Background } from "../../background/Background.ts"
+import type { ByteStore, Entry } from "@reefkv/client/facade"
+import { decodeRow, type Range, type Row, restOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import type { Background, Lifetime } from "../../background/Background.ts"
 import type { OnEvent } from "../../events/events.ts"
 import { PageSize } from "../../store/PageSize.ts"
-import { readPage } from "../../store/storedRows.ts"
+import { entryPages } from "../../store/read.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { StoredShape } from "./storedShape.ts"
 
@@ -61,19 +61,25 @@ class Scan {
   }
 
   /** Reads the remaining rows. Each page has its own snapshot, so that a long scan holds back no garbage collection. */
-  async run(store: ByteStore, signal: AbortSignal, isReplaced = () => false): Promise<void> {
+  async run(store: ByteStore, { clock, signal }: Lifetime, isReplaced = () => false): Promise<void> {
     const { length } = rowsOf(this.collection)
     try {
       while (this.rest !== undefined && this.values <= irregularValuesMax) {
         signal.throwIfAborted()
-        const page = await readPage(store.snapshot(), this.rest, this.size)
-        for (const [key, row] of page.rows) {
+        const [range, limit] = [this.rest, this.size.rows]
+        const found: Array<Entry> = []
+        for await (const entries of entryPages(store.snapshot(), range, limit, false)) found.push(...entries)
+        const page = this.size.cut(found, ([, bytes]) => bytes.length)
+        for (const [key, bytes] of page) {
           const packed = key.subarray(length)
-          for (const id of await this.missed(packed, row)) this.remember(id, packed)
-          this.bytes += row.encoded.length
+          for (const id of await this.missed(packed, decodeRow(bytes))) this.remember(id, packed)
+          this.bytes += bytes.length
         }
-        this.rest = page.rest
-        this.rows += page.rows.length
+        const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)
+        this.rest = last && restOf(range, last[0])
+        this.rows += page.length
+        // A store in this process answers at once, so let other work run.
+        await clock.pause(0, signal)
         if (this.rows < awaitedRowsMax && this.bytes < awaitedBytesMax) continue
         this.awaited.resolve()
         if (isReplaced()) return
@@ -126,7 +132,7 @@ export class IrregularRows {
     if (missed === undefined) return void this.scans.delete(definition)
     const scan = this.replace(definition, shape, missed)
     try {
-      await scan.run(this.store, this.background.signal)
+      await scan.run(this.store, this.background)
     } catch (error) {
       this.finishInBackground(definition, scan)
       throw error
@@ -145,7 +151,7 @@ export class IrregularRows {
     this.background.run(async () => {
       do {
         try {
-          return await scan.run(this.store, signal, isReplaced)
+          return await scan.run(this.store, this.background, isReplaced)
         } catch (error) {
           if (signal.aborted) return
           this.onEvent({ type: "failed", work: `scanning the unique values of ${definition.name}`, error })
