@@ -12,7 +12,6 @@
 import { checkNotLazy, checkOptions, checkSurplus } from "@reefkv/client/internal"
 import { attemptsOf, type Message, messageId, serialOf } from "@reefkv/format/internal"
 import { timeoutText } from "@reefkv/wire/internal"
-import { abortWith } from "../background/abortWith.ts"
 import type { Background } from "../background/Background.ts"
 import { errorIn, type KvError } from "../errors/errors.ts"
 import type { OnEvent } from "../events/events.ts"
@@ -131,7 +130,9 @@ export class Attempt<Output> {
    * other consumer has taken the message.
    */
   private readonly timedOut = new AbortController()
-  private readonly finished = new AbortController()
+  /** Aborted when the attempt has its outcome, or the database is closed. */
+  private readonly ended = new AbortController()
+  private isFinished = false
   /** The outcome of the attempt. Only the first outcome counts, although the handler may continue to run after it. */
   private readonly outcome = Promise.withResolvers<Outcome>()
   /** Aborted when the handler has returned. Set only for a job that holds one of its group's concurrency slots. */
@@ -163,8 +164,8 @@ export class Attempt<Output> {
       processed.add(holder)
       this.returned = new AbortController()
     }
-    const ended = AbortSignal.any([this.finished.signal, background.signal])
-    abortWith(background.signal, this.aborting, ended)
+    const ended = this.ended.signal
+    if (background.signal.aborted) this.onClosed()
     const renewing = this.lease.renewUntil(ended)
     const lines = isSuspect && (attempts > 0 || attemptsMax === 1) ? [blamed, suspects] : [suspects]
     let mayBegin = true
@@ -174,8 +175,9 @@ export class Attempt<Output> {
     if (mayBegin && !stopped.aborted) void this.call(ended)
     else this.onReturn({ type: "handed back" })
     const outcome = await this.outcome.promise
+    this.isFinished = true
     // Pass a reason, because `abort()` would otherwise create an error with a stack trace for each job.
-    this.finished.abort(null)
+    this.ended.abort(null)
     await renewing
     await sharing
     const keeping = this.returned && this.lease.keepSlotUntil(this.returned.signal, background.signal).catch(report)
@@ -193,12 +195,20 @@ export class Attempt<Output> {
    * it may return only because of the signal, with its work undone.
    */
   async interrupt(reason: KvError): Promise<void> {
-    if (this.finished.signal.aborted) return
+    if (this.isFinished) return
     this.isInterrupted = true
     this.aborting.abort(reason)
-    await this.worker.clock.pause(windDownMs, this.finished.signal)
+    await this.worker.clock.pause(windDownMs, this.ended.signal)
     this.refusal ??= reason
     this.outcome.resolve({ type: "handed back" })
+  }
+
+  /** Must be called when the database is closed. The consumer does that, because a signal for each job is expensive. */
+  onClosed(): void {
+    if (this.isFinished) return
+    const { reason } = this.worker.background.signal
+    this.ended.abort(reason)
+    this.aborting.abort(reason)
   }
 
   private get patienceMs(): number {

@@ -47,6 +47,8 @@ const sentMax = 128
 /** An upper bound for slot numbers, which is above the highest allowed `groupConcurrency`. */
 const slotsMax = 1_024
 
+const pausedKey = packKey(queueKeys.paused())
+
 export interface FirstRead {
   readonly found: ReadonlyArray<Found | undefined>
   /** The keys of new messages that have a locator. */
@@ -111,7 +113,7 @@ export class DueRows {
 
   /** Makes the transaction commit only while the queue is not paused. The caller must have found no pause row. */
   relyOnNoPause(): void {
-    relyOnAbsence(this.txn, this.storedKey(queueKeys.paused()))
+    relyOnAbsence(this.txn, join(this.head, pausedKey))
   }
 
   /** Deletes a row. A queue has no indexes and no expiry, so there are no other entries to delete. */

@@ -251,10 +251,17 @@ export const consume = <Input, Output>(
 
   const loop = async (): Promise<void> => {
     stopped.addEventListener("abort", interruptLater, { once: true })
+    // Listen to a derived signal, because Node warns about many listeners on one signal.
+    const closed = AbortSignal.any([background.signal])
+    const onClosed = (): void => {
+      for (const attempt of running) attempt.onClosed()
+    }
+    closed.addEventListener("abort", onClosed)
     suspects.onOpen.add(wake)
     await takeUntilEnded()
     await state.end(closing)
     suspects.onOpen.delete(wake)
+    closed.removeEventListener("abort", onClosed)
     allEnded.abort()
   }
 
