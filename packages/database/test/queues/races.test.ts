@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { z } from "zod"
 import { collection, type DatabaseTransaction, KvError, queue } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { FinishedJobs } from "../../src/queues/FinishedJobs.ts"
 import { Rivals } from "../../src/queues/Rivals.ts"
 import { none, work } from "./jobWorld.ts"
 
@@ -460,7 +461,6 @@ test("a renewal in a paused queue does not let a job start whose lease had ended
 
 const conflictingTakes = async (rival: "consumes" | "cancels", changes = {}) => {
   using _ = spyOn(Math, "random").mockReturnValue(0.5)
-  await sendAll(100)
   const ran: Array<string> = []
   const failures: Array<unknown> = []
   const fast = stepping({ beforeCommit: (result) => result?.batch && pause(2) })
@@ -479,11 +479,19 @@ const conflictingTakes = async (rival: "consumes" | "cancels", changes = {}) => 
   return { failures, ran }
 }
 
-test("a consumer gets out of the way of a rival whose jobs take no time", async () => {
-  expect((await conflictingTakes("consumes")).ran.length).toBeGreaterThan(10)
-})
+// The conflict is with the rival's take, or, at the locator of a message with an id, with the end of its job.
+test.each([true, false])(
+  "a consumer gets out of the way of a rival whose jobs take no time, ids: %p",
+  async (hasIds) => {
+    const jobs = world.process().in(work)
+    for (let i = 0; i < 100; i++) await jobs.send(`${i}`, hasIds ? { id: `${i}` } : {})
+    await pause(1_000)
+    expect((await conflictingTakes("consumes")).ran.length).toBeGreaterThan(10)
+  }
+)
 
 test("a take continues after a conflict although the store no longer has the winner's snapshot", async () => {
+  await sendAll(100)
   let refusals = 0
   const refuse = () => {
     refusals += 1
@@ -493,4 +501,21 @@ test("a take continues after a conflict although the store no longer has the win
     options?.timestamp === undefined ? world.store.snapshot(options) : new Proxy({}, { get: () => refuse })
   const { failures, ran } = await conflictingTakes("cancels", { snapshot })
   expect([refusals > 0, failures, ran]).toEqual([true, [], Array.from({ length: 50 }, (_, i) => `${2 * i + 1}`)])
+})
+
+test("each finished job is notified of its overdue take, also after an idle time", async () => {
+  const finished = new FinishedJobs(world.clock, 300, new AbortController().signal)
+  for (const isDeleted of [true, false]) {
+    let answer: unknown
+    void finished.add([] as never).then((given) => {
+      answer = given
+    })
+    finished.beginTake(1)
+    await pause(90)
+    expect(answer).toBeUndefined()
+    await pause(20)
+    finished.endTake([isDeleted])
+    expect(await (answer as { late: unknown }).late).toBe(isDeleted)
+    await pause(1_000)
+  }
 })
