@@ -1,0 +1,34 @@
+/** A killed schema change can leave a unique index suspended, and only a definition can enforce it then. */
+import { expect, test } from "bun:test"
+import { updateShape, withState } from "../../../database/src/collections/shapes/storedShape.ts"
+import { collection, unchecked } from "../../../reefkv/src/index.ts"
+import { openFiles } from "./files.ts"
+
+const users = collection("users", { key: [Number], value: unchecked(), unique: ["mail"] })
+
+const suspended = async () => {
+  const files = await openFiles()
+  await files.db.in(users).put([1], { mail: "ada" })
+  await updateShape(files.db.raw, "users", (shape) => ({
+    ...withState(shape, { field: "mail", unique: true }, "deletes"),
+    suspended: ["mail"]
+  }))
+  return files
+}
+
+test("an import without a definition writes no duplicate", async () => {
+  await using files = await suspended()
+  const exported = await files.exported("users")
+  expect(await files.imported("users", exported.replace("[1]", "[2]"))).toMatch(
+    /^0 stored.*being rebuilt.*--definition/
+  )
+})
+
+test("an export is imported into a new collection, whose index is then rebuilt", async () => {
+  await using from = await suspended()
+  await using to = await openFiles()
+  expect(await to.imported("users", await from.exported("users"))).toBe(1)
+  await expect(to.db.in(users).insert([2], { mail: "ada" })).rejects.toMatchObject({ reason: "taken" })
+  await to.db.indexed(users)
+  expect(await to.db.checkIndexes(users)).toMatchObject({ entries: 1, faults: 0 })
+})
