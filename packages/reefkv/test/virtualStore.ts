@@ -5,9 +5,13 @@
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
+import { loadChanges } from "../../database/src/collections/schemaChanges/loadChanges.ts"
 import { type DatabaseOptions, makeDatabase } from "../../database/src/database/Database.ts"
 import { makeClock } from "../../database/src/time/Clock.ts"
 import { isOnTikv, resolveEveryMs } from "./tikv/target.ts"
+
+// Virtual time does not wait for an import.
+await loadChanges()
 
 export const startMs = Date.UTC(2027, 0, 1)
 

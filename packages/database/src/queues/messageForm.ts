@@ -3,23 +3,16 @@
  * its own version, so senders of all versions can share a queue. The queue's stored shape only tells newer senders
  * which version to use.
  */
-import { decodeValue, type Row } from "@reefkv/format"
-import { writeRow } from "../collections/rows/writeRow.ts"
-import { forEachRow } from "../collections/schemaChanges/forEachRow.ts"
-import { onRowRewritten } from "../collections/schemaChanges/RewrittenRows.ts"
-import { outlastLease, type ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
 import type { AnyCollection, Shapes } from "../collections/shapes/shapes.ts"
-import { updateShape } from "../collections/shapes/storedShape.ts"
 import { olderForm } from "../schemas/olderForm.ts"
-import { oldestVersionOf, upgraded, type Versioned } from "../schemas/upgraded.ts"
-import { encoded } from "../schemas/validated.ts"
+import { oldestVersionOf, type Versioned } from "../schemas/upgraded.ts"
 
-interface VersionedQueue extends Versioned {
+export interface VersionedQueue extends Versioned {
   readonly name: string
   readonly messages: AnyCollection
 }
 
-interface MessageForm {
+export interface MessageForm {
   readonly value: unknown
   /** The schema version of the value. Absent if it is 0. */
   readonly version?: number
@@ -36,44 +29,8 @@ export const messageForm = async (shapes: Shapes, queue: VersionedQueue, output:
   return formOf(queue, output, Math.min(Math.max(agreed, oldest), newest))
 }
 
-const formOf = async (queue: VersionedQueue, output: unknown, version: number): Promise<MessageForm> => {
+export const formOf = async (queue: VersionedQueue, output: unknown, version: number): Promise<MessageForm> => {
   const isNewest = version === queue.migrations.length
   const value = isNewest ? output : await olderForm(queue, output, version, { collection: queue.name })
   return version === 0 ? { value } : { value, version }
-}
-
-export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<void> =>
-  sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
-
-/**
- * Makes senders use the version `target`, and rewrites the stored messages, dead letters and schedules to that version.
- * The queue's other rows have no version.
- */
-export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
-  const { messages, name: collection } = queue
-  const rewritten = async (row: Row): Promise<Uint8Array | undefined> => {
-    const { version = 0, ...message } = decodeValue(row.encoded) as MessageForm
-    if (version <= target) return undefined
-    const output = await upgraded(queue, message.value, version, () => ({ collection }))
-    return encoded({ ...message, ...(await formOf(queue, output, target)) }, { collection }, messages.limits)
-  }
-  // Do a dry run first, so that a message which the old form cannot hold is refused before anything has changed.
-  await forEachRow(work.store, collection, work.signal, (_, __, row) => rewritten(row))
-  await sendAs(work, queue, (version) => Math.min(version, target))
-  await forEachRow(work.store, collection, work.signal, async (txn, packed, row) => {
-    const next = await rewritten(row)
-    if (next === undefined) return
-    const shape = await work.shapes.forWrite(messages)
-    txn.limitCommit(shape.limit)
-    await writeRow(txn, shape.target, packed, row, { ...row, encoded: next })
-    onRowRewritten(txn, collection)
-  })
-}
-
-const sendAs = async (work: ShapeWork, queue: VersionedQueue, change: (version: number) => number): Promise<void> => {
-  await work.shapes.forWrite(queue.messages)
-  await updateShape(work.store, queue.name, ({ messageVersion = 0 }) =>
-    change(messageVersion) === messageVersion ? undefined : { messageVersion: change(messageVersion) }
-  )
-  await outlastLease(work)
 }

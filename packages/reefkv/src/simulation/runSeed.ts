@@ -4,7 +4,7 @@
  *   start the cluster ─▶ setup ─▶ processes and workers, under faults, until the work is done ─▶ stop the workers ─▶ check
  */
 import { inspect, types } from "node:util"
-import { loadCronLibrary, loadIndexCheck } from "@reefkv/database/internal"
+import { loadChanges, loadCronLibrary, loadIndexCheck } from "@reefkv/database/internal"
 import { Livelock } from "@reefkv/sim-world/internal"
 import { AppProcess, hasPassingCause, type Main, type Role } from "./AppProcess.ts"
 import { Driver, Failure } from "./Driver.ts"
@@ -43,7 +43,7 @@ export interface SeedResult {
 const catchUpMs = 5_000
 
 export const runSeed = async <State>(plan: Plan<State>, seed: number): Promise<SeedResult> => {
-  await Promise.all([loadCronLibrary(), loadIndexCheck()])
+  await Promise.all([loadChanges(), loadCronLibrary(), loadIndexCheck()])
   const driver = new Driver(seed)
   let faults = noFaults()
   let run: Run<State> | undefined

@@ -3,6 +3,7 @@
  * unhandled rejection behind, fail with anything but an error of ReefKV, or stay open.
  */
 import { expect, spyOn } from "bun:test"
+import { loadChanges } from "../../../database/src/collections/schemaChanges/loadChanges.ts"
 import { loadIndexCheck } from "../../../database/src/collections/schemaChanges/loadIndexCheck.ts"
 import { loadCronLibrary } from "../../../database/src/queues/cron.ts"
 import { CollectionError, KvError } from "../../src/index.ts"
@@ -148,7 +149,7 @@ export const interruptTransactions = async (seed: number, points: number): Promi
 /** Starts all calls of the database at random points, and closes it while they run. Signals are aborted in some runs. */
 export const interruptDatabase = async (seed: number): Promise<void> => {
   // The virtual time does not wait for an import.
-  await Promise.all([loadCronLibrary(), loadIndexCheck()])
+  await Promise.all([loadChanges(), loadCronLibrary(), loadIndexCheck()])
   const random = randomOf(seed)
   await using world = await virtualStore()
   using observer = new Observer(world)
