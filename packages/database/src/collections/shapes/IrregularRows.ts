@@ -1,6 +1,6 @@
 /**
- * Finds and remembers the irregular rows of a collection, which uniqueAcrossVersions.ts defines. The writes of a
- * definition share one scan, which runs outside of their transactions. A remembered row is only a candidate, because it
+ * Finds and remembers the irregular rows of a collection, which uniqueAcrossVersions.ts defines. The writes of equal
+ * definitions share one scan, which runs outside of their transactions. A remembered row is only a candidate, because it
  * can have changed since.
  */
 import type { ByteStore, Entry } from "@reefkv/client/facade"
@@ -17,6 +17,8 @@ const irregularValuesMax = 100_000
 /** Writes wait until the scan has read this many rows or bytes. Later writes use what it has found so far. */
 const awaitedRowsMax = 20_000
 const awaitedBytesMax = 2 ** 25
+/** The most definitions whose scans are kept for an equal definition that the program creates later. */
+const sharedScansMax = 256
 const pageRowsMax = 512
 const retryMs = 10_000
 
@@ -96,11 +98,22 @@ class Scan {
   }
 }
 
+/** Holds the newest scan of equal definitions. */
+interface Slot {
+  scan?: Scan | undefined
+}
+
+/** Is equal for the results of a function that calls `collection` for each request. */
+const textOf = ({ migrations, name, unique }: AnyCollection): string =>
+  JSON.stringify([name, unique, migrations], (_, part: unknown) => (typeof part === "function" ? String(part) : part))
+
 export class IrregularRows {
   private readonly store: ByteStore
   private readonly background: Background
   private readonly onEvent: OnEvent
-  private readonly scans = new WeakMap<AnyCollection, Scan>()
+  private readonly slots = new WeakMap<AnyCollection, Slot>()
+  /** By `textOf`, the least recently used first. */
+  private readonly shared = new Map<string, Slot>()
 
   constructor(store: ByteStore, background: Background, onEvent: OnEvent) {
     this.store = store
@@ -109,7 +122,7 @@ export class IrregularRows {
   }
 
   hasScan(definition: AnyCollection): boolean {
-    return this.scans.has(definition)
+    return this.slotOf(definition).scan !== undefined
   }
 
   /** Returns the scan that a write uses, and starts it if necessary. */
@@ -118,7 +131,7 @@ export class IrregularRows {
     shape: StoredShape,
     missed: MissedValues
   ): Promise<Pick<Scan, "holdersOf">> {
-    let scan = this.scans.get(definition)
+    let { scan } = this.slotOf(definition)
     if (scan === undefined || (shape.changes > scan.shape.changes && stageOf(shape) !== stageOf(scan.shape))) {
       scan = this.replace(definition, shape, missed)
       this.finishInBackground(definition, scan)
@@ -129,7 +142,10 @@ export class IrregularRows {
 
   /** Scans all rows again. A collection that has become small needs no scan, and passes no `missed`. */
   async refresh(definition: AnyCollection, shape: StoredShape, missed: MissedValues | undefined): Promise<void> {
-    if (missed === undefined) return void this.scans.delete(definition)
+    if (missed === undefined) {
+      this.slotOf(definition).scan = undefined
+      return
+    }
     const scan = this.replace(definition, shape, missed)
     try {
       await scan.run(this.store, this.background)
@@ -139,15 +155,28 @@ export class IrregularRows {
     }
   }
 
+  private slotOf(definition: AnyCollection): Slot {
+    const known = this.slots.get(definition)
+    if (known !== undefined) return known
+    const text = textOf(definition)
+    const slot = this.shared.get(text) ?? {}
+    this.shared.delete(text)
+    const [oldest] = this.shared.keys()
+    if (oldest !== undefined && this.shared.size >= sharedScansMax) this.shared.delete(oldest)
+    this.shared.set(text, slot)
+    this.slots.set(definition, slot)
+    return slot
+  }
+
   private replace(definition: AnyCollection, shape: StoredShape, missed: MissedValues): Scan {
-    const scan = new Scan(definition.name, shape, missed, this.scans.get(definition))
-    this.scans.set(definition, scan)
-    return scan
+    const slot = this.slotOf(definition)
+    slot.scan = new Scan(definition.name, shape, missed, slot.scan)
+    return slot.scan
   }
 
   private finishInBackground(definition: AnyCollection, scan: Scan): void {
     const { clock, signal } = this.background
-    const isReplaced = () => this.scans.get(definition) !== scan
+    const isReplaced = () => this.slotOf(definition).scan !== scan
     this.background.run(async () => {
       do {
         try {

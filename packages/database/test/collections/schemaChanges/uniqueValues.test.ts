@@ -464,6 +464,16 @@ test("the background work of a write suspends no index", async () => {
   expect(await db.in(newer).getBy("a", 1)).toEqual([[0], { a: 1 }])
 })
 
+test("checkReferences suspends no index", async () => {
+  await db.in(first).putMany([0, 1, 2].map((id) => [id, { a: id }]))
+  const newer = rows({ unique: ["a"], migrations: [({ a }) => ({ a: a + 1 })] })
+  const suspended = []
+  const checking = watched((now) => suspended.push(...(now.suspended ?? []))).checkReferences(newer)
+  expect([await reasonOf(checking), suspended]).toEqual(["taken", []])
+  await db.indexed(newer)
+  expect(await db.checkReferences(newer)).toMatchObject({ missing: 0 })
+})
+
 describe("a unique field that a pending migration does not list", () => {
   const fill = (count: number) =>
     db.in(first).putMany(Array.from({ length: count }, (_, id) => [id, { a: id % 100 === 7 ? `V${id}` : `v${id}` }]))
@@ -486,6 +496,30 @@ describe("a unique field that a pending migration does not list", () => {
       expect(others).toHaveLength(count)
     }
   )
+
+  test("is scanned once although each call creates its definition anew", async () => {
+    await fill(300)
+    let others = 0
+    const up = (row) => {
+      if (row.a?.startsWith("v")) others++
+      return fold.up(row)
+    }
+    const table = () => db.in(rows({ unique: ["a"], migrations: [{ ...fold, up }] }))
+    await table().insert(-1, { a: "new" })
+    others = 0
+    await table().insert(-2, { a: "newer" })
+    expect(others).toBe(0)
+    expect(await reasonOf(table().insert(-3, { a: "v207" }))).toBe("taken")
+  })
+
+  test("is scanned again for a definition with another migration", async () => {
+    await fill(300)
+    const unchanged = mapping(String, String)
+    await db.in(rows({ unique: ["a"], migrations: [unchanged] })).insert(-1, { a: "x" })
+    expect(
+      await reasonOf(db.in(rows({ unique: ["a"], migrations: [unchanged, fold] })).insert(-2, { a: "v207" }))
+    ).toBe("taken")
+  })
 
   test("is folded in a large collection", async () => {
     await fill(300)
