@@ -24,10 +24,15 @@ test("an import without a definition writes no duplicate", async () => {
   )
 })
 
-test("an export is imported into a new collection, whose index is then rebuilt", async () => {
+test.each([
+  ["this release", '"migrations":0'],
+  ["release 0.12", '"migrations":1000,"downgradingTo":0,"realMigrations":0']
+])("an export by %s is imported into a new collection, whose index is then rebuilt", async (_, migrations) => {
   await using from = await suspended()
   await using to = await openFiles()
-  expect(await to.imported("users", await from.exported("users"))).toBe(1)
+  const file = (await from.exported("users")).replace('"migrations":0', migrations)
+  expect(file).toContain(migrations)
+  expect(await to.imported("users", file)).toBe(1)
   await expect(to.db.in(users).insert([2], { mail: "ada" })).rejects.toMatchObject({ reason: "taken" })
   await to.db.indexed(users)
   expect(await to.db.checkIndexes(users)).toMatchObject({ entries: 1, faults: 0 })
