@@ -5,8 +5,8 @@
 import { makeEmbeddedClient } from "@reefkv/client/embedded"
 import { makeKv, realTimers } from "@reefkv/client/parts"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
-import { loadChanges } from "../../database/src/collections/schemaChanges/loadChanges.ts"
 import { type DatabaseOptions, makeDatabase } from "../../database/src/database/Database.ts"
+import { loadChanges } from "../../database/src/database/loadChanges.ts"
 import { makeClock } from "../../database/src/time/Clock.ts"
 import { isOnTikv, resolveEveryMs } from "./tikv/target.ts"
 

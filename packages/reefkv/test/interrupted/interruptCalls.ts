@@ -3,8 +3,8 @@
  * unhandled rejection behind, fail with anything but an error of ReefKV, or stay open.
  */
 import { expect, spyOn } from "bun:test"
-import { loadChanges } from "../../../database/src/collections/schemaChanges/loadChanges.ts"
 import { loadIndexCheck } from "../../../database/src/collections/schemaChanges/loadIndexCheck.ts"
+import { loadChanges } from "../../../database/src/database/loadChanges.ts"
 import { loadCronLibrary } from "../../../database/src/queues/cron.ts"
 import { CollectionError, KvError } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"

@@ -28,7 +28,7 @@ import {
   writtenVersionOf
 } from "../shapes/storedShape.ts"
 import { declaredNameOf } from "../shapes/twinIndex.ts"
-import { type Changes, changesIfLoaded, loadChanges } from "./loadChanges.ts"
+import { type IndexSteps, indexStepsIfLoaded, loadIndexSteps } from "./loadIndexSteps.ts"
 import { Pacer } from "./Pacer.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 
@@ -74,15 +74,15 @@ export class Indexer {
     const call = { definition }
     if (maySuspend) this.suspenders.add(call)
     try {
-      const changes = changesIfLoaded() ?? (await loadChanges())
+      const steps = indexStepsIfLoaded() ?? (await loadIndexSteps())
       const demands = await demandsOf(definition)
       for (;;) {
         shapes.forget(definition.name)
         const shape = await shapes.declare(definition)
         if (isComplete(shape, demands) && !(writesOwnForm(shape, definition) && suspendedIn(shape).length > 0))
-          return await changes.closeGaps(this.pacer.paced(this.work, definition.name), definition)
+          return await steps.closeGaps(this.pacer.paced(this.work, definition.name), definition)
         try {
-          await shared(this.running, definition, () => this.fill(definition, changes))
+          await shared(this.running, definition, () => this.fill(definition, steps))
         } catch (error) {
           // The run can have stopped just before this call joined it.
           if (!(maySuspend && error instanceof CollectionError && this.declined.has(error))) throw error
@@ -117,7 +117,7 @@ export class Indexer {
         `dropIndex: the definition declares ${field} unique; remove it there, or move it to index`
       )
     }
-    const { removeDropped } = changesIfLoaded() ?? (await loadChanges())
+    const { removeDropped } = indexStepsIfLoaded() ?? (await loadIndexSteps())
     await shapes.check(definition)
     // Build the declared index first, because until then the old index must keep the values unique and serve the
     // references. If the rows do not fit the declared index, the old index stays.
@@ -181,7 +181,7 @@ export class Indexer {
     )
   }
 
-  private fill(definition: AnyCollection, { backfill, reindex, removeDropped }: Changes): Promise<void> {
+  private fill(definition: AnyCollection, { backfill, reindex, removeDropped }: IndexSteps): Promise<void> {
     const { name: collection } = definition
     const maySuspend = (error: CollectionError) => {
       const isCalled = [...this.suspenders].some((call) => call.definition === definition)

@@ -1,0 +1,4 @@
+/** The steps of the `Indexer`, which loadIndexSteps.ts imports on demand. */
+export { backfill } from "./backfill.ts"
+export { closeGaps, reindex } from "./reindex.ts"
+export { removeDropped } from "./removeIndexes.ts"

@@ -1,0 +1,19 @@
+/** Loads upgrades, downgrades and the changes of references on demand, because few processes call them. */
+import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
+
+type Changes = typeof import("./rareChanges.ts")
+
+let loaded: Changes | undefined
+
+/**
+ * Also loads the steps of the `Indexer`. A simulation calls this function before its first run, because virtual time
+ * does not wait for an import.
+ */
+export const loadChanges = async (): Promise<Changes> => {
+  await loadIndexSteps()
+  loaded ??= await import("./rareChanges.ts")
+  return loaded
+}
+
+/** Lets a call skip its `await`, which would change the order of the events in the run of a seed. */
+export const changesIfLoaded = (): Changes | undefined => loaded

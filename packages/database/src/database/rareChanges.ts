@@ -1,0 +1,5 @@
+/** The schema changes that loadChanges.ts imports on demand. */
+export { findOrphans } from "../collections/references/findOrphans.ts"
+export { downgrade, downgradeTargetOf, upgrade } from "../collections/schemaChanges/changeVersion.ts"
+export { dropReference } from "../collections/schemaChanges/dropReference.ts"
+export { downgradeQueue, upgradeQueue } from "../queues/changeMessageVersion.ts"
