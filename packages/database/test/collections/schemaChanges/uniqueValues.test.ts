@@ -521,6 +521,16 @@ describe("a unique field that a pending migration does not list", () => {
     ).toBe("taken")
   })
 
+  test("makes two writes of a value conflict although their old forms differ", async () => {
+    const up = (row) => ({ ...row, a: row.a?.toLowerCase() })
+    const down = (row) => ({ ...row, a: row.isLoud ? row.a.toUpperCase() : row.a })
+    const newer = rows({ unique: ["a"], migrations: [{ up, down }] })
+    await fill(3)
+    const finish = await begin(newer, (table) => table.insert(-1, { a: "x", isLoud: true }))
+    await db.in(newer).insert(-2, { a: "x", isLoud: false })
+    expect(await reasonOf(finish())).toBe("taken")
+  })
+
   test("is folded in a large collection", async () => {
     await fill(300)
     expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
