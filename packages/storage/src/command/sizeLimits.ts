@@ -5,6 +5,10 @@ import type { StorageConfig } from "./StorageConfig.ts"
 export const checkKeySize = ({ keyMaxBytes }: StorageConfig, { length }: Uint8Array): string | undefined =>
   length > keyMaxBytes ? keyTooLarge(length, keyMaxBytes) : undefined
 
+/** Adds the word that TiKV's refusal has in a transaction. Programs such as SurrealDB search for it. */
+export const checkTxnKeySize = (config: StorageConfig, key: Uint8Array): string | undefined =>
+  checkKeySize(config, key)?.concat(" (KeyTooLarge)")
+
 /**
  * Checks the size of range bounds. A bound may be one byte longer than a key, because the bound after a key is that key
  * followed by a zero byte.

@@ -2,7 +2,7 @@
 import { type KeyRange, keyModeOf, kvrpcpb, otherVersionAdvice, printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
 import type { StorageConfig } from "../command/StorageConfig.ts"
-import { checkKeySize, checkValue } from "../command/sizeLimits.ts"
+import { checkTxnKeySize, checkValue } from "../command/sizeLimits.ts"
 import { aborted } from "../mvcc/KeyFailure.ts"
 import type { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
@@ -31,7 +31,7 @@ export const refusalOf = (
     )
   }
   for (const key of keys) {
-    const tooLarge = checkKeySize(config, key)
+    const tooLarge = checkTxnKeySize(config, key)
     if (tooLarge !== undefined) return refuse(tooLarge)
     if (apiVersion === "V2" && keyModeOf(key) !== "txn") {
       return refuse(`${printable(key)} does not start with 'x' and a keyspace id, as transactional keys of API V2 do`)
@@ -50,8 +50,8 @@ export const refusalOfLocks = (
   mutations: ReadonlyArray<kvrpcpb.Mutation> = [],
   secondaries: ReadonlyArray<Uint8Array> = []
 ): kvrpcpb.KeyError | undefined => {
-  let abort = checkKeySize(config, primary)
-  for (const key of secondaries) abort ??= checkKeySize(config, key)
+  let abort = checkTxnKeySize(config, primary)
+  for (const key of secondaries) abort ??= checkTxnKeySize(config, key)
   for (const { value } of mutations) abort ??= checkValue(config, value)
   return abort === undefined ? undefined : kvrpcpb.KeyError.create({ abort })
 }

@@ -36,6 +36,20 @@ test("a value, a primary key, a secondary key or a bound that is too large is re
   expect(await locks()).toEqual([])
 })
 
+test("the refusal of a long key keeps its text, and adds TiKV's word KeyTooLarge", async () => {
+  w = await makeWorld(config)
+  const long = new Uint8Array(1_001).fill(1)
+  for (const [name, fields] of [
+    ["KvPrewrite", { mutations: [put(long)], primaryLock: a }],
+    ["KvPrewrite", { mutations: [put(a)], primaryLock: long }],
+    ["KvPessimisticLock", { mutations: [put(long)], primaryLock: a }],
+    ["KvGet", { key: long }]
+  ] as const) {
+    const { error, errors } = await call(name, { startVersion: 1n, forUpdateTs: 1n, version: 1n, ...fields })
+    expect((error ?? errors[0]).abort).toBe("max key size exceeded, size: 1001, limit: 1000 (KeyTooLarge)")
+  }
+})
+
 test("a pessimistic lock whose values do not fit into one reply locks nothing", async () => {
   w = await makeWorld(config)
   await call("KvPrewrite", { mutations: [put(a, 8_000), put(b, 8_000)], primaryLock: a, startVersion: 1n })
