@@ -6,7 +6,6 @@
  * - `openFeed` opens a client's stream of changes (feed/ChangeFeed.ts).
  */
 
-import type { WriteTrace } from "@reefkv/core"
 import type { PendingCleanup } from "@reefkv/core/internal"
 import type { kvrpcpb } from "@reefkv/wire"
 import type { Reservation } from "@reefkv/wire/internal/replies"
@@ -22,10 +21,12 @@ import { OldLocks } from "./gc/OldLocks.ts"
 import { type Cleaned, startCleaning } from "./gc/startCleaning.ts"
 import { endingForeignLocks } from "./locks/endingForeignLocks.ts"
 import { keepingCommits } from "./locks/keepingCommits.ts"
+import type { ScanCaller } from "./region/ScanSlots.ts"
 import type { Fork } from "./region/SlicedReads.ts"
+import { awaitingScanSlots } from "./runner/awaitingScanSlots.ts"
 import { everyCommand } from "./runner/commands.ts"
 import { noOtherStores } from "./runner/OtherStores.ts"
-import { Runner, type RunnerParts } from "./runner/Runner.ts"
+import { type RunForCaller, Runner, type RunnerParts } from "./runner/Runner.ts"
 import { withinReplyMemory } from "./runner/withinReplyMemory.ts"
 
 /** The callback for the reply to a request. It is called exactly once, and must not throw. */
@@ -45,7 +46,8 @@ type RunBatched = (
   deadlineMs: number,
   done: Done<BatchReply>,
   replyInstead: ReplyInstead | undefined,
-  reservation: Reservation | undefined
+  reservation: Reservation | undefined,
+  caller: ScanCaller | undefined
 ) => void
 
 export interface Storage {
@@ -54,16 +56,7 @@ export interface Storage {
    * Runs a command, and calls `done` exactly once, synchronously or later. `deadlineMs` is a monotonic time, as in
    * RequestHeader. With 0, the store's own timeout applies.
    */
-  readonly run: <Request extends CommandRequest, Response>(
-    command: Command<Request, Response>,
-    request: Request,
-    deadlineMs: number,
-    done: Done<Response>,
-    /** Records the writes of the request, if the request is traced. */
-    trace?: WriteTrace,
-    /** The memory reserved for a reply that goes to a socket. The caller releases it when `done` is called. */
-    reservation?: Reservation
-  ) => void
+  readonly run: RunForCaller
   /**
    * Runs one request of a BatchCommands frame. Returns false, and never calls `done`, if no command handles that kind
    * of request.
@@ -73,7 +66,8 @@ export interface Storage {
     deadlineMs: number,
     done: Done<BatchReply>,
     replyInstead?: ReplyInstead,
-    reservation?: Reservation
+    reservation?: Reservation,
+    caller?: ScanCaller
   ) => boolean
   readonly openFeed: (output: FeedOutput) => FeedInput
   readonly stats: Runner["stats"]
@@ -108,25 +102,26 @@ export const makeStorage = Effect.fnUntraced(function* (
     scheduler.timestamp,
     forkLogged
   )
-  const run = withinReplyMemory(withLocks, parts.clocks.monotonicMs)
+  const { monotonicMs } = parts.clocks
+  const run = awaitingScanSlots(withinReplyMemory(withLocks, monotonicMs), runner.scanSlots, forkLogged, monotonicMs)
   const { cleaned, pendingCleanup } = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {
     if (batch === undefined) return
-    batched.set(batch.case, (member, deadlineMs, done, replyInstead, reservation) => {
+    batched.set(batch.case, (member, deadlineMs, done, replyInstead, reservation, caller) => {
       const request = batch.requestOf(member)
       if (request === undefined) throw new Error(`${batch.case} was given ${member.case}`)
       const instead = replyInstead?.(command, request)
-      if (instead !== undefined) done(batch.replyWith(instead))
-      else run(command, request, deadlineMs, (response) => done(batch.replyWith(response)), undefined, reservation)
+      if (instead !== undefined) return done(batch.replyWith(instead))
+      run(command, request, deadlineMs, (response) => done(batch.replyWith(response)), undefined, reservation, caller)
     })
   })
   return {
     config: parts.config,
     run,
-    runBatched: (request, deadlineMs, done, replyInstead, reservation) => {
+    runBatched: (request, deadlineMs, done, replyInstead, reservation, caller) => {
       const run = batched.get(request.case)
-      run?.(request, deadlineMs, done, replyInstead, reservation)
+      run?.(request, deadlineMs, done, replyInstead, reservation, caller)
       return run !== undefined
     },
     openFeed: (output) => runner.feed.open(output),

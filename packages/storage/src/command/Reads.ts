@@ -90,7 +90,7 @@ export class Reads {
    * must be empty.
    */
   walk<Response>(
-    request: ReadRequest,
+    request: ReadRequest & { readonly asked?: object },
     plan: WalkPlan<Response>,
     refuse: Refuse,
     done: (response: Response) => void
@@ -127,7 +127,8 @@ export class Reads {
         settle(walk)
         return
       }
-      slicedReads.finish(region.id, walk, { deadlineMs: request.header.deadlineMs, isBackground }, (error) => {
+      const { asked, header } = request
+      slicedReads.finish(region.id, walk, { asked, deadlineMs: header.deadlineMs, isBackground }, (error) => {
         if (error === undefined) settle(walk)
         else refuse(error)
       })

@@ -26,7 +26,7 @@ export interface StorageConfig {
   readonly replyMaxBytes: number
   /** Entries that a scan reads in one event-loop tick. A longer scan continues in later ticks, from a snapshot. */
   readonly scanSliceEntries: number
-  /** The maximum number of concurrent long scans and checksums. Further requests are rejected with ServerIsBusy. */
+  /** The maximum number of concurrent long scans and checksums. For further requests, see region/ScanSlots.ts. */
   readonly slicedReadsMax: number
   /** The maximum number of atomic commands that wait for one key. Further commands are rejected with ServerIsBusy. */
   readonly latchWaitersMax: number

@@ -11,6 +11,7 @@ import { type errorpb, type RegionId, regionError } from "@reefkv/wire"
 import { Cause, Effect, Exit, Scope } from "effect"
 import { BackgroundThrottle } from "./BackgroundThrottle.ts"
 import { readFailure } from "./readFailure.ts"
+import type { ScanSlots } from "./ScanSlots.ts"
 import type { Walk } from "./Walk.ts"
 
 /** Forks a fiber that is interrupted when the storage closes. */
@@ -43,11 +44,18 @@ export const fiberFailure = (cause: Cause.Cause<never>): errorpb.Error =>
 export interface SlicedReadsOptions {
   /** Entries read in one event-loop tick. */
   readonly sliceEntries: number
-  /** The maximum number of concurrent walks. Further walks get ServerIsBusy. */
-  readonly max: number
+  /** Limits the concurrent walks. A walk without a slot gets ServerIsBusy. */
+  readonly slots: ScanSlots
   readonly monotonicMs: () => number
   /** Returns the number of client requests since the store's start, not counting background reads. */
   readonly requests: () => number
+}
+
+interface WalkOptions {
+  readonly deadlineMs: number
+  readonly isBackground?: boolean | undefined
+  /** The client's request, for which a slot may be reserved. */
+  readonly asked?: object | undefined
 }
 
 export class SlicedReads {
@@ -56,7 +64,6 @@ export class SlicedReads {
   private readonly fork: Fork
   private readonly options: SlicedReadsOptions
   private readonly background: BackgroundThrottle
-  private underWay = 0
 
   constructor(router: RouterService, engine: EngineService, fork: Fork, options: SlicedReadsOptions) {
     this.router = router
@@ -72,10 +79,6 @@ export class SlicedReads {
     })
   }
 
-  get size(): number {
-    return this.underWay
-  }
-
   /**
    * Continues `walk` until it is over. Call this in the event-loop tick in which the router allowed the read, because a
    * snapshot taken later could contain writes of another leader. If `done` gets no error, the result or refusal is in
@@ -84,21 +87,22 @@ export class SlicedReads {
   finish(
     regionId: RegionId,
     walk: Walk,
-    { deadlineMs, isBackground = false }: { readonly deadlineMs: number; readonly isBackground?: boolean | undefined },
+    { asked, deadlineMs, isBackground = false }: WalkOptions,
     done: (error: errorpb.Error | undefined) => void
   ): void {
     const { engine, router } = this
-    const { max, monotonicMs, sliceEntries } = this.options
-    if (this.underWay >= max) {
-      done(regionError.serverIsBusy(`${max} long scans are under way`))
+    const { monotonicMs, sliceEntries, slots } = this.options
+    const full = slots.take(asked)
+    if (full !== undefined) {
+      done(full)
       return
     }
     const snapshot = snapshotNow(engine)
     if (snapshot === undefined) {
+      slots.release()
       done(regionError.otherRegionError("the store cannot take a snapshot for a long scan"))
       return
     }
-    this.underWay++
     let failure: errorpb.Error | undefined
     const endSoonMs = isBackground ? monotonicMs() + backgroundMsMax : undefined
     /** Returns true after the last slice. */
@@ -123,7 +127,7 @@ export class SlicedReads {
     const slices = Effect.map(paced, () => failure)
     const answer = (exit: Exit.Exit<errorpb.Error | undefined>) =>
       Effect.sync(() => {
-        this.underWay--
+        slots.release()
         done(Exit.isSuccess(exit) ? exit.value : fiberFailure(exit.cause))
       })
     this.fork(slices.pipe(Effect.ensuring(snapshot.close), Effect.onExit(answer), Effect.asVoid))

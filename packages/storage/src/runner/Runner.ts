@@ -59,6 +59,7 @@ import { TxnMemory } from "../mvcc/TxnMemory.ts"
 import { onEveryChange } from "../region/onEveryChange.ts"
 import { PageChecks } from "../region/PageChecks.ts"
 import { RowChecks } from "../region/RowChecks.ts"
+import { type ScanCaller, ScanSlots } from "../region/ScanSlots.ts"
 import { type Fork, fiberFailure, SlicedReads } from "../region/SlicedReads.ts"
 import { DueKeys } from "./DueKeys.ts"
 import type { OtherStores } from "./OtherStores.ts"
@@ -123,6 +124,20 @@ export interface StorageStats {
   readonly feedWaitingBytes: number
 }
 
+/** Like `Runner.run`, for the requests of clients. */
+export type RunForCaller = <Request extends CommandRequest, Response>(
+  command: Command<Request, Response>,
+  request: Request,
+  deadlineMs: number,
+  done: (response: Response) => void,
+  /** Records the writes of the request, if the request is traced. */
+  trace?: WriteTrace,
+  /** The memory reserved for a reply that goes to a socket. The caller releases it when `done` is called. */
+  reservation?: Reservation,
+  /** Lets a long scan wait for a slot. Without it, the scan gets ServerIsBusy, and the caller must retry. */
+  caller?: ScanCaller
+) => void
+
 const keysOf = (write: WriteCommand): ReadonlyArray<Uint8Array> => (write.type === "deleteRange" ? [] : [write.key])
 
 const everything = { ts: TIMESTAMP_MAX, keys: [], ranges: [{ start: EMPTY, end: EMPTY }] }
@@ -151,6 +166,7 @@ export class Runner {
   readonly txnMemory: TxnMemory
   readonly expiries = new KnownExpiries()
   readonly dueKeys: DueKeys
+  readonly scanSlots: ScanSlots
   private readonly env: Environment
   private readonly clocks: StorageClocks
   private readonly fork: Fork
@@ -201,9 +217,10 @@ export class Runner {
     this.lockWaits = new LockWaits(fork, config.lockWaitersMax, monotonicMs, deadlocks)
     router.observe(this.commits)
     router.observe(this.dueKeys)
+    this.scanSlots = new ScanSlots(config.slicedReadsMax)
     this.slicedReads = new SlicedReads(router, engine, fork, {
       sliceEntries: config.scanSliceEntries,
-      max: config.slicedReadsMax,
+      slots: this.scanSlots,
       monotonicMs,
       requests: () => this.requests
     })
@@ -276,7 +293,7 @@ export class Runner {
     return {
       feedRegistrations,
       feedWaitingBytes,
-      slicedReads: this.slicedReads.size,
+      slicedReads: this.scanSlots.size,
       latchedKeys: this.atomic.latchedKeys,
       lockWaits: this.lockWaits.size,
       leadersWithoutTimestamp: this.commits.unready
@@ -347,7 +364,7 @@ export class Runner {
         const { readTs } = plan
         const isLocal = isStale && readTs !== undefined && this.resolved.has(header.regionId, readTs)
         const checked = (reply: Response) => done(this.lateRefusal(command, request, readTs) ?? reply)
-        const read = { header, keys: [], replicaRead, readTs, isGiven, isLocal }
+        const read = { header, keys: [], replicaRead, readTs, isGiven, isLocal, asked }
         if (plan.backup === undefined) this.reads.walk(read, plan, refuse, checked)
         else this.blockReads.run({ request: read, plan, backup: plan.backup, refuse, done: checked })
         return

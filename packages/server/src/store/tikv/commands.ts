@@ -5,6 +5,7 @@
 
 import { RECEIVE_BYTES_MAX } from "@reefkv/grpc"
 import type { BatchReply, BatchRequest, ReplyInstead } from "@reefkv/storage"
+import type { ScanCaller } from "@reefkv/storage/internal"
 import { coprocessor, kvrpcpb, requestTooLarge } from "@reefkv/wire"
 import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
@@ -22,6 +23,7 @@ export const runCommand = (
   deadlineMs: number,
   client: Client | undefined,
   reservation: Reservation | undefined,
+  caller: ScanCaller,
   respond: (reply: BatchReply) => void
 ): void => {
   // `delayTime` asks the server to wait, for tests; replying earlier is allowed.
@@ -29,7 +31,7 @@ export const runCommand = (
   else if (command.case === "getHealthFeedback") respond({ case: command.case, value: healthFeedback(calls) })
   else {
     const replyInstead = bytes > RECEIVE_BYTES_MAX ? tooLargeReply(bytes) : client && deniedReply(calls, client)
-    if (!calls.parts.storage.runBatched(command, deadlineMs, respond, replyInstead, reservation))
+    if (!calls.parts.storage.runBatched(command, deadlineMs, respond, replyInstead, reservation, caller))
       respond(unserved(command.case))
   }
 }

@@ -6,6 +6,7 @@
 import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
 import { forwardedRead } from "@reefkv/grpc/internal"
 import { type Command, type CommandRequest, everyCommand } from "@reefkv/storage"
+import { cancelScanWaits, scanCaller } from "@reefkv/storage/internal"
 import { isOwnClient } from "./clientKinds.ts"
 import { denialOf } from "./keyAccess.ts"
 import { replyForClient } from "./misreadReplies.ts"
@@ -64,12 +65,13 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       if (trace !== undefined) traces?.end(trace, kind.type, arrivedMs)
       command.onSent?.(response)
     }
-    storage.run(command, request, deadlineMs, answer, trace?.write, reservation)
-    return command.isEndedByStop ? endedByStop : untilAnswered
+    const caller = scanCaller(1)
+    storage.run(command, request, deadlineMs, answer, trace?.write, reservation, caller)
+    const cancelled = () => cancelScanWaits(caller)
+    // Without `stopping`, a stopping server ends the call with UNAVAILABLE.
+    return command.isEndedByStop ? { cancelled } : { ...untilAnswered, cancelled }
   })
 }
 
 /** A stopping server waits for the reply, which arrives at the command's deadline at the latest. */
 export const untilAnswered: Outbound = { stopping: () => {} }
-/** A stopping server ends the call with UNAVAILABLE. */
-const endedByStop: Outbound = {}
