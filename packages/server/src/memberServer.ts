@@ -28,6 +28,7 @@ import { handOver } from "./group/handOver.ts"
 import { memberBindings, toPdMember } from "./group/memberBindings.ts"
 import { memberHttp } from "./group/memberHttp.ts"
 import { makePeers } from "./group/Peers.ts"
+import { makeRustClients } from "./group/RustClients.ts"
 import { termBindings } from "./group/termBindings.ts"
 import {
   foreignPageRefusal,
@@ -140,18 +141,26 @@ const makeMemberServer = Effect.fnUntraced(function* (
     const error = foreignRequest(request, hostNamesOf(pdOptions))
     return error === undefined ? undefined : json({ error }, 403)
   }
+  const rustClients = yield* makeRustClients(member, peers)
   onePort = yield* openPdPort(
     {
-      bindings: [...(yield* memberBindings(port, scheme, { clients: options.peers })), ...termBindings(port, peers)],
+      bindings: [
+        ...(yield* memberBindings(port, scheme, { clients: options.peers }, rustClients)),
+        ...termBindings(port, peers)
+      ],
       http: memberHttp(port, { tls, startSeconds, refusalOfPage })
     },
     pdOptions
   )
+  // These two finalizers enclose the scope of `start`, which transfers the leadership unless `retire` has done so.
+  const { afterTransfer, beforeTransfer } = rustClients
+  yield* Effect.addFinalizer(() => afterTransfer)
   const start = member.start.pipe(
     Effect.provideService(SchedulerEvents, recordedBy(events, yield* SchedulerEvents)),
     // This scope is forked before the fiber below, so it closes only after that fiber has been interrupted.
     Scope.provide(yield* Scope.fork(yield* Effect.scope))
   )
+  yield* Effect.addFinalizer(() => beforeTransfer)
   const starting = yield* Effect.forkScoped(start)
   if (node === undefined) yield* Fiber.join(starting)
   const { address: advertiseAddress } = seat
@@ -168,7 +177,7 @@ const makeMemberServer = Effect.fnUntraced(function* (
     isMoving: member.isMoving,
     isBlank: member.isBlank,
     localTso: () => member.now()?.served.tso,
-    retire: handOver(member, peers)
+    retire: handOver(member, peers, Effect.ensuring(Effect.andThen(beforeTransfer, member.retire), afterTransfer))
   }
 })
 

@@ -16,10 +16,14 @@ const SUCCESSOR_WAIT_MS = 1_000
  */
 const FOLLOW_MS = 500
 
-export const handOver = Effect.fnUntraced(function* (member: GroupMember<Served>, peers: Peers) {
+export const handOver = Effect.fnUntraced(function* (
+  member: GroupMember<Served>,
+  peers: Peers,
+  retire: Effect.Effect<void> = member.retire
+) {
   const leads = () => member.view.leader()?.id === member.view.self.id
   const hasLed = leads()
-  yield* member.retire
+  yield* retire
   if (!hasLed || leads()) return
   const successorServes = Effect.gen(function* () {
     const channel = yield* peers.channelTo((yield* leaderOf(member)).address)

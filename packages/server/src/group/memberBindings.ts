@@ -9,6 +9,7 @@ import { libraryOf } from "../store/tikv/clientKinds.ts"
 import { raftBindings } from "../store/tikv/raftStreams.ts"
 import { defaultTikvLimits } from "../store/tikv/TikvCalls.ts"
 import { leaderOf, type MemberPort, noLeaderText } from "./Dispatch.ts"
+import type { RustClients } from "./RustClients.ts"
 
 /**
  * How long GetMembers waits for a leader transfer to end. This is less than the Java client's call timeout of 200 ms.
@@ -26,7 +27,8 @@ export const toPdMember = (
 export const memberBindings = Effect.fnUntraced(function* (
   { member, run }: MemberPort,
   scheme: string,
-  peerAccess: PortAccess
+  peerAccess: PortAccess,
+  rustClients?: RustClients
 ): Effect.fn.Return<ReadonlyArray<Binding>, never, Scope.Scope> {
   const { Group, PD } = services
   const { view } = member
@@ -71,15 +73,18 @@ export const memberBindings = Effect.fnUntraced(function* (
       const knowsGroup = member.router() !== undefined || (member.isStandby() && view.members().length > 1)
       if (!knowsGroup) return reply.fail(GrpcCode.unavailable, noLeaderText(member))
       // Clients trust a member that names itself as the leader, so the member must first confirm that it still leads.
+      const find = Effect.map(Effect.andThen(afterTransfer, member.confirmed), (term) => {
+        const known = view.leader()
+        return term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
+      })
       run(
-        Effect.map(Effect.andThen(afterTransfer, member.confirmed), (term) => {
-          const known = view.leader()
-          const named = term !== undefined ? view.self : known?.id === view.self.id ? undefined : known
+        Effect.map(rustClients?.leaderFor(call, find) ?? find, (named) => {
           // Send an error to tonic clients instead of a member list without a leader. client-py would keep such a list,
           // and then panic in each attempt to reconnect. client-rust has the same user agent, and treats such a list as
           // an error anyway. Source: `try_connect_leader` in pd/cluster.rs.
           if (named === undefined && libraryOf(call) === "tonic") {
-            return reply.fail(GrpcCode.unavailable, noLeaderText(member))
+            const why = rustClients?.hasRetired() ? "the scheduler is stopping" : noLeaderText(member)
+            return reply.fail(GrpcCode.unavailable, why)
           }
           const leader = named && toPdMember(named, scheme)
           const members = view.members().map((one) => toPdMember(one, scheme))
