@@ -18,10 +18,9 @@ export interface FileValueOptions<A, E> {
   readonly load: () => A
   /** Converts the error that `load` throws at the first load. */
   readonly failed: (error: unknown) => E
-  /**
-   * `changed` is logged after a successful reload. `unusable` is logged, followed by the reason, after a failed reload.
-   */
-  readonly changed: string
+  /** The text that is logged after a successful reload, if any. */
+  readonly changed: string | undefined
+  /** The text that is logged after a failed reload, followed by the reason. */
   readonly unusable: string
 }
 
@@ -45,6 +44,8 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
   unusable
 }: FileValueOptions<A, E>): Effect.fn.Return<FileValue<A>, E> {
   const context = yield* Effect.context<never>()
+  const log = (line: Effect.Effect<void>) =>
+    Effect.runForkWith(context)(Effect.provideService(line, References.LogToStderr, true))
   // A fingerprint of the files, which changes when a file is written, replaced or removed.
   const versionNow = (): string => paths.map(versionOfFile).join("/")
   let version = versionNow()
@@ -59,13 +60,11 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
       try {
         value = load()
         problems = []
-        Effect.runForkWith(context)(Effect.logInfo(changed).pipe(Effect.provideService(References.LogToStderr, true)))
+        if (changed !== undefined) log(Effect.logInfo(changed))
       } catch (error) {
         const why = error instanceof Error ? error.message : String(error)
         problems = [`${unusable}: ${why}`]
-        Effect.runForkWith(context)(
-          Effect.logError(`${unusable}: ${why}`).pipe(Effect.provideService(References.LogToStderr, true))
-        )
+        log(Effect.logError(`${unusable}: ${why}`))
       }
       return value
     }

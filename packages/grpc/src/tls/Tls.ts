@@ -7,7 +7,8 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { createSecureContext, type SecureContext } from "node:tls"
-import { Clock, Context, Data, Effect } from "effect"
+import { Clock, Context, Data, Effect, References } from "effect"
+import { type Bundle, readBundle } from "./bundle.ts"
 import { type FileValue, makeFileValue } from "./FileValue.ts"
 import { readPem } from "./readPem.ts"
 import type { TokenSource } from "./TokenSource.ts"
@@ -56,20 +57,48 @@ const read = (source: string): string => {
   }
 }
 
+const nameOf = (source: string): string => (isPem(source) ? "the given text" : source)
+
 /** Runs `parse`, and replaces its error with a TlsError that names the file. */
 const parsed = <A>(source: string, expected: string, parse: () => A): A => {
   try {
     return parse()
-  } catch {
-    throw new TlsError({ message: `${isPem(source) ? "the given text" : source} has no ${expected} in PEM format` })
+  } catch (error) {
+    const why = /KEY_USAGE/.test(String(error))
+      ? "has a certificate whose key usage lacks digitalSignature"
+      : `has no ${expected} in PEM format`
+    throw new TlsError({ message: `${nameOf(source)} ${why}` })
   }
 }
 
-const loadAuthorities = (source: string | undefined): string | undefined => {
-  if (source === undefined) return undefined
-  const ca = read(source)
-  parsed(source, "certificate", () => [new X509Certificate(ca), createSecureContext({ ca })])
-  return ca
+interface Authorities {
+  readonly ca: string
+  /** The PEM blocks of `ca`. */
+  readonly trusted: ReadonlyArray<string>
+  /** The damaged blocks that the file already had when it last replaced all authorities. */
+  readonly oldDamage: Bundle["damaged"]
+  readonly problems: ReadonlyArray<string>
+}
+
+/**
+ * Loads the intact certificates of a CA file. A newly damaged block may be an authority that is in use, so the
+ * `previous` authorities then stay trusted too.
+ */
+const loadAuthorities = (source: string, previous: Authorities | undefined): Authorities => {
+  const { damaged, intact } = readBundle(read(source))
+  const isNewDamage =
+    previous !== undefined && damaged.some(({ pem }) => !previous.oldDamage.some((old) => old.pem === pem))
+  const trusted = [...new Set([...intact.map(({ pem }) => pem), ...(isNewDamage ? previous.trusted : [])])]
+  const ca = trusted.join("")
+  parsed(source, "certificate", () => [new X509Certificate(intact[0]?.pem ?? ""), createSecureContext({ ca })])
+  const numbers = damaged.map(({ number }) => number).join(", ")
+  const effect = isNewDamage ? "the previous CAs stay trusted, with the intact ones" : "only the intact CAs are trusted"
+  return {
+    ca,
+    trusted,
+    oldDamage: isNewDamage ? previous.oldDamage : damaged,
+    problems: numbers === "" ? [] : [`certificate ${numbers} in ${nameOf(source)} is damaged or truncated: ${effect}`]
+  }
 }
 
 const loadOwn = (files: TlsFiles, nowMs: number): Pick<Certificates, "cert" | "key"> => {
@@ -77,8 +106,11 @@ const loadOwn = (files: TlsFiles, nowMs: number): Pick<Certificates, "cert" | "k
   const cert = read(files.cert)
   const key = read(files.key)
   const own = parsed(files.cert, "certificate", () => new X509Certificate(cert))
+  const [certName, keyName] = [files.cert, files.key].map(nameOf)
+  if (/^(-----BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED)/m.test(key)) {
+    throw new TlsError({ message: `the key in ${keyName} is encrypted: remove its passphrase with \`openssl pkey\`` })
+  }
   const ownKey = parsed(files.key, "private key", () => createPrivateKey(key))
-  const [certName, keyName] = [files.cert, files.key].map((source) => (isPem(source) ? "the given text" : source))
   const endsAt = new Date(own.validTo)
   if (endsAt.getTime() < nowMs) {
     throw new TlsError({ message: `the certificate in ${certName} expired at ${endsAt.toISOString()}` })
@@ -92,8 +124,19 @@ const loadOwn = (files: TlsFiles, nowMs: number): Pick<Certificates, "cert" | "k
   return { cert, key }
 }
 
-/** Fails if the certificates cannot be used now. Later problems are logged, once for each change of the files. */
-export const makeTls = Effect.fnUntraced(function* (files: TlsFiles): Effect.fn.Return<Tls, TlsError> {
+export const certificatesOf = (pems: Omit<Certificates, "context">): Certificates => ({
+  ...pems,
+  context: createSecureContext({ ...pems, minVersion: "TLSv1.2" })
+})
+
+/**
+ * Fails if the certificates cannot be used now. Later problems are logged, once for each change of the files. A caller
+ * that decides itself whether to use changed certificates turns `logsChanges` off.
+ */
+export const makeTls = Effect.fnUntraced(function* (
+  files: TlsFiles,
+  { logsChanges = true }: { readonly logsChanges?: boolean } = {}
+): Effect.fn.Return<Tls, TlsError> {
   if ((files.cert === undefined) !== (files.key === undefined)) {
     return yield* new TlsError({ message: "a certificate and its private key must be given together" })
   }
@@ -103,22 +146,31 @@ export const makeTls = Effect.fnUntraced(function* (files: TlsFiles): Effect.fn.
       paths: sources.flatMap((source = "") => (source === "" || isPem(source) ? [] : [source])),
       load,
       failed: (error): TlsError => (error instanceof TlsError ? error : new TlsError({ message: String(error) })),
-      changed: "the certificates have changed; new connections use the new ones",
+      changed: logsChanges ? "the certificates have changed; new connections use the new ones" : undefined,
       unusable: "the changed certificates cannot be used, new connections use the old ones"
     })
   // Load the authorities and the own certificate separately, so that an authority can be removed even while the own
   // certificate is broken.
-  const authorities = yield* valueOf([files.ca], () => loadAuthorities(files.ca))
+  const context = yield* Effect.context<never>()
+  let loaded: Authorities | undefined
+  const authorities = yield* valueOf([files.ca], () => {
+    if (files.ca === undefined) return undefined
+    loaded = loadAuthorities(files.ca, loaded)
+    for (const text of loaded.problems) {
+      Effect.runForkWith(context)(Effect.provideService(Effect.logError(text), References.LogToStderr, true))
+    }
+    return loaded.ca
+  })
   const own = yield* valueOf([files.cert, files.key], () => loadOwn(files, clock.currentTimeMillisUnsafe()))
   let known: Certificates | undefined
   return {
     current: () => {
       const pems = { ca: authorities.current(), ...own.current() }
       if (known === undefined || known.ca !== pems.ca || known.cert !== pems.cert || known.key !== pems.key) {
-        known = { ...pems, context: createSecureContext({ ...pems, minVersion: "TLSv1.2" }) }
+        known = certificatesOf(pems)
       }
       return known
     },
-    problems: () => [authorities, own].flatMap((value) => value.problems?.() ?? [])
+    problems: () => [...(loaded?.problems ?? []), ...[authorities, own].flatMap((value) => value.problems?.() ?? [])]
   }
 })

@@ -1,5 +1,6 @@
 /** Finds out when the certificates of a process or a client expire, and builds the warnings about that. */
-import { X509Certificate } from "node:crypto"
+import type { X509Certificate } from "node:crypto"
+import { certificatesIn } from "./bundle.ts"
 import type { Certificates } from "./Tls.ts"
 
 const dayMs = 86_400_000
@@ -27,16 +28,6 @@ export interface CertificateEnd {
    */
   readonly isNeeded: boolean
 }
-
-/** Parses the certificates in a PEM text. Like the runtimes, it skips blocks that are not valid certificates. */
-const certificatesIn = (pem = ""): ReadonlyArray<X509Certificate> =>
-  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((block) => {
-    try {
-      return [new X509Certificate(block)]
-    } catch {
-      return []
-    }
-  })
 
 const endOf = ({ validTo }: X509Certificate): number => new Date(validTo).getTime()
 const nameOf = ({ subject = "" }: X509Certificate): string => /^CN=(.+)$/m.exec(subject)?.[1] ?? subject

@@ -1,11 +1,25 @@
 /** Translates the error codes of the runtimes' TLS libraries into messages that say what to change. */
 
+const closedText = "the server closed the connection; it may not accept this client's certificate"
+
 const problems: ReadonlyArray<readonly [pattern: RegExp, text: string]> = [
+  [
+    /UNABLE_TO_GET_ISSUER_CERT(?!_LOCALLY)|unable to get issuer certificate/i,
+    "the given CA is an intermediate of the server's chain: add its root to the CA file"
+  ],
   [
     /SELF_SIGNED|SELF-SIGNED|self.signed|UNABLE_TO_(GET_ISSUER|VERIFY)|unable to (get .*issuer|verify)|CERT_SIGNATURE_FAILURE|certificate signature failure/i,
     "the server's certificate is not signed by the given CA"
   ],
   [/CERT_HAS_EXPIRED|certificate has expired/i, "the server's certificate has expired"],
+  [
+    /CERT_NOT_YET_VALID|certificate is not yet valid/i,
+    "the server's certificate is not valid yet: check its start and this machine's clock"
+  ],
+  [
+    /INVALID_PURPOSE|(unsupported|unsuitable) certificate purpose/i,
+    "the server's certificate is not valid for a server: it needs the extended key usage serverAuth"
+  ],
   [/CERTIFICATE_REQUIRED/i, "the server accepts only clients with a certificate: give cert and key"],
   [
     /ALERT_UNKNOWN_CA|ALERT_BAD_CERTIFICATE|ALERT_DECRYPT_ERROR|alert (unknown ca|bad certificate|decrypt error)/i,
@@ -15,7 +29,9 @@ const problems: ReadonlyArray<readonly [pattern: RegExp, text: string]> = [
   [
     /WRONG_VERSION_NUMBER|wrong version number|HTTP_REQUEST|packet length too long/i,
     "the server does not use TLS on this port: connect without it"
-  ]
+  ],
+  // These are the HTTP clients' words for a connection that was closed after the handshake.
+  [/socket hang up|socket connection was closed unexpectedly/i, closedText]
 ]
 
 /**
@@ -38,7 +54,7 @@ export const connectionProblem = (message: string, usesTls: boolean): string | u
       ? "the server does not answer in gRPC; it may need TLS, which this client does not use"
       : undefined
   }
-  if (isClosed.test(message)) return "the server closed the connection; it may not accept this client's certificate"
+  if (isClosed.test(message)) return closedText
   const name = wrongName.exec(message)
   if (name !== null) return `the server's certificate is not for ${name[1]}, but for ${name[2] || "no address"}`
   return problems.find(([pattern]) => pattern.test(message))?.[1]

@@ -3,6 +3,10 @@ import { readFileSync } from "node:fs"
 import { linesOfFile } from "@reefkv/wire"
 import { shownPath } from "@reefkv/wire/internal"
 
+/** Joins lines without their indents. Adds the line break that is missing where two files were concatenated. */
+export const pemOfLines = (lines: ReadonlyArray<string>): string =>
+  lines.map((line) => `${line.trim().replace(/^(-----END [A-Z0-9 ]+-----)\s*(?=\S)/, "$1\n")}\n`).join("")
+
 /**
  * Reads a PEM file. Lines may be indented, as after a copy from YAML. Text outside the PEM blocks may have any
  * encoding, because OpenSSL writes such text and parsers ignore it (RFC 7468, section 2). Throws an Error that names
@@ -10,9 +14,7 @@ import { shownPath } from "@reefkv/wire/internal"
  */
 export const readPem = (path: string): string => {
   try {
-    return linesOfFile(readFileSync(path), { mayBeInvalid: () => true })
-      .map((line) => `${line.trim()}\n`)
-      .join("")
+    return pemOfLines(linesOfFile(readFileSync(path), { mayBeInvalid: () => true }))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     // Use our own text for system errors, because the system's message repeats the raw path.
