@@ -1,11 +1,12 @@
 /** `certs`: creates the TLS certificates for a cluster. It needs no other program and does not contact a cluster. */
 
 import { X509Certificate } from "node:crypto"
-import { existsSync, readFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { isIP } from "node:net"
 import { hostname } from "node:os"
+import { readPem } from "@reefkv/grpc"
 import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { Effect } from "effect"
+import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
 import { switchFlag } from "../flags.ts"
@@ -34,14 +35,45 @@ const purposes: Readonly<Record<string, string>> = {
   token: "for tokens: processes need the first file, and `ctl token` the second"
 }
 
-const hostsIn = (folder: string) =>
+const certificateIn = (folder: string, name: string) =>
   Effect.try({
-    try: () => {
-      const { subjectAltName = "" } = new X509Certificate(readFileSync(filesIn(folder, "server").cert))
-      return subjectAltName.split(", ").map((entry) => entry.replace(/^(DNS|IP Address):/, ""))
-    },
-    catch: (error) => new CtlError({ message: `${filesIn(folder, "server").cert}: ${messageOf(error)}` })
+    try: () => new X509Certificate(readPem(filesIn(folder, name).cert)),
+    catch: (error) => new CtlError({ message: `${filesIn(folder, name).cert}: ${messageOf(error)}` })
   })
+
+const hostsIn = (folder: string) =>
+  Effect.map(certificateIn(folder, "server"), ({ subjectAltName = "" }) =>
+    subjectAltName.split(", ").map((entry) => entry.replace(/^(DNS|IP Address):/, ""))
+  )
+
+const lifeDaysOf = ({ validFrom, validTo }: X509Certificate): number =>
+  Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000)
+
+/**
+ * Returns a warning if the certificate that is about to be made replaces one that may have had more. A deleted
+ * certificate shows by its key, and that of the servers also by the authority, with which it was made.
+ */
+const lossOf = Effect.fnUntraced(function* (
+  folder: string,
+  name: string,
+  { days, hosts, renew }: { readonly days: number; readonly hosts: ReadonlyArray<string>; readonly renew: boolean }
+) {
+  const { ca, cert, key } = filesIn(folder, name)
+  if (existsSync(cert)) {
+    const before = renew ? lifeDaysOf(yield* certificateIn(folder, name)) : 0
+    return before > days
+      ? [
+          `${cert} is now valid for ${days} days instead of ${before}. To keep its lifetime, renew it with --days ${before}.`
+        ]
+      : []
+  }
+  if (!existsSync(key) && !(name === "server" && existsSync(ca))) return []
+  const isServer = name === "server"
+  const ofHosts = isServer ? `, and only for the hosts ${[...new Set(["localhost", ...hosts])].join(", ")}` : ""
+  return [
+    `${cert} was created anew: it is valid for ${days} days${ofHosts}. If the deleted certificate had more, run the command again with --renew, --days${isServer ? " and --hosts" : " and --clients"}.`
+  ]
+})
 
 export const certs = Command.make(
   "certs",
@@ -77,11 +109,15 @@ export const certs = Command.make(
     const names = ["ca", "server", ...clients, "token"]
     const existing = names.filter((name) => existsSync(filesIn(folder, name).cert))
     const hostsBefore = existing.includes("server") ? yield* hostsIn(folder) : undefined
+    const allHosts = [hostname(), ...hosts]
+    const losses = yield* Effect.forEach(["server", ...clients], (name) =>
+      lossOf(folder, name, { days, hosts: allHosts, renew })
+    )
     const made = yield* Effect.tryPromise({
-      try: () =>
-        makeCertificateSet(folder, { hosts: [hostname(), ...hosts], addedHosts: hosts, clients, days, renews: renew }),
+      try: () => makeCertificateSet(folder, { hosts: allHosts, addedHosts: hosts, clients, days, renews: renew }),
       catch: (error) => new CtlError({ message: `${folder}: ${messageOf(error)}` })
     })
+    for (const text of losses.flat()) yield* Console.error(`warning: ${text}`)
     const added = hostsBefore === undefined ? [] : (yield* hostsIn(folder)).filter((one) => !hostsBefore.includes(one))
     const ofServer = added.length === 0 ? "" : `, with new hosts: ${added.join(", ")}`
     const rows = names.map((name) => {

@@ -1,10 +1,10 @@
 /** `certs` refuses names of which it would make a certificate that cannot work. */
 import { afterAll, expect, test } from "bun:test"
 import { createPrivateKey, X509Certificate } from "node:crypto"
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { runAt } from "../support/runCtl.ts"
+import { outputAt, runAt } from "../support/runCtl.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "reefkv-certs-"))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -64,4 +64,40 @@ test("certs needs the key of the authority only for a new certificate, and then 
   rmSync(join(directory, "ca-key.pem"))
   expect(await certs()).toBeArray()
   expect(await certs("--clients", "new")).toContain("a new certificate needs ca-key.pem, the key of the authority")
+})
+
+const certsIn = (name: string, ...flags) => outputAt("127.0.0.1:1", "pipe", "certs", join(directory, name), ...flags)
+const pemAt = (path: string) => readFileSync(join(directory, `${path}.pem`), "utf8")
+
+test.each([
+  ["first", (own, other) => own + other],
+  ["last", (own, other) => `\ufeff# old\n${other.trimEnd()}${own}`.replaceAll("\n", "\r\n")]
+])(
+  "certs signs with the authority of its key, which is the %s of a bundle, and keeps the other",
+  async (at, bundle) => {
+    await certsIn("other")
+    await certsIn(at)
+    const [own, other] = [pemAt(`${at}/ca`), pemAt("other/ca")]
+    writeFileSync(join(directory, at, "ca.pem"), bundle(own, other))
+    for (const file of ["server", "server-key"])
+      writeFileSync(join(directory, at, `${file}.pem`), pemAt(`other/${file}`))
+    expect((await certsIn(at, "--clients", "shop", "--renew", "--days", "3650")).err).toBe("")
+    for (const name of ["shop", "server"]) {
+      expect(new X509Certificate(pemAt(`${at}/${name}`)).verify(new X509Certificate(own).publicKey)).toBe(true)
+    }
+    expect(pemAt(`${at}/ca`)).toContain(other)
+    expect(pemAt(`${at}/ca`)).not.toContain(own)
+    writeFileSync(join(directory, at, "ca.pem"), other)
+    expect(await runAt("127.0.0.1:1", "certs", join(directory, at), "--clients", "more")).toContain(
+      "ca-key.pem does not belong to an intact certificate in ca.pem"
+    )
+  }
+)
+
+test("certs warns of a shorter life, and of a deleted certificate's hosts", async () => {
+  expect((await certsIn("again", "--hosts", "db1", "--days", "700")).err).toBe("")
+  expect((await certsIn("again", "--renew", "--days", "700")).err).toBe("")
+  expect((await certsIn("again", "--renew")).err).toContain("server.pem is now valid for 365 days instead of 700")
+  rmSync(join(directory, "again", "server.pem"))
+  expect((await certsIn("again", "--hosts", "db2")).err).toMatch(/server\.pem was created anew: .* only for .*db2\./)
 })

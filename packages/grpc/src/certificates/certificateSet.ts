@@ -5,11 +5,12 @@
  * Existing files are kept. So clients can be added later, and a deleted certificate is reissued by the same authority.
  * A certificate that is renewed or gets another host keeps its key, so only one file has to be replaced.
  */
-import { X509Certificate } from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import { existsSync } from "node:fs"
 import { isIP } from "node:net"
 import { join } from "node:path"
 import { makeDirectory, writeWholeFile } from "@reefkv/disk"
+import { certificatesIn, readBundle } from "../tls/bundle.ts"
 import { readPem } from "../tls/readPem.ts"
 import { makeTokenKeys } from "../tokens/token.ts"
 
@@ -46,6 +47,9 @@ export const authorityDays = 3650
 /** The file mode of a private key, which only its owner may read. */
 const keyMode = 0o600
 
+const daysLeft = ({ validTo }: X509Certificate): number => (Date.parse(validTo) - Date.now()) / dayMs
+const isMadeHere = ({ subject }: X509Certificate): boolean => subject === `CN=${authorityName}`
+
 /** The files of one member of the set: `server`, or a client. */
 export const filesIn = (folder: string, name: string): Pems => ({
   ca: join(folder, "ca.pem"),
@@ -78,10 +82,16 @@ export const makeCertificateSet = async (
   const authority = () => {
     if (!existsSync(ca.key))
       throw new Error("a new certificate needs ca-key.pem, the key of the authority: put it back")
-    return { cert: readPem(ca.cert), key: readPem(ca.key) }
+    const key = readPem(ca.key)
+    const privateKey = createPrivateKey(key)
+    // During a change of the authority, ca.pem has several certificates.
+    const [own] = readBundle(readPem(ca.cert))
+      .intact.filter(({ certificate }) => certificate.checkPrivateKey(privateKey))
+      .toSorted((a, b) => daysLeft(b.certificate) - daysLeft(a.certificate))
+    if (own === undefined) throw new Error("ca-key.pem does not belong to an intact certificate in ca.pem")
+    return { cert: own.pem, certificate: own.certificate, key }
   }
   const certificateOf = (name: string) => new X509Certificate(readPem(filesIn(folder, name).cert))
-  const daysLeft = (name: string) => (new Date(certificateOf(name).validTo).getTime() - Date.now()) / dayMs
   const replace = (name: string, { cert }: { readonly cert: string }) => {
     writeWholeFile(filesIn(folder, name).cert, cert, 0o666)
     made.push(name)
@@ -92,21 +102,24 @@ export const makeCertificateSet = async (
     const old = certificateOf(name)
     const lacking = wanted.filter((host) => (isIP(host) === 0 ? old.checkHost(host) : old.checkIP(host)) === undefined)
     if (!renews && lacking.length === 0) return
-    if (old.subject !== `CN=${name}` || !old.verify(certificateOf("ca").publicKey)) {
+    // A certificate of an earlier authority in ca.pem moves to the authority of ca-key.pem.
+    const signer = certificatesIn(readPem(ca.cert)).find(({ publicKey }) => old.verify(publicKey))
+    const isOurs = signer !== undefined && (isMadeHere(signer) || old.verify(authority().certificate.publicKey))
+    if (old.subject !== `CN=${name}` || !isOurs) {
       throw new Error(`${name}.pem was not made here with ca.pem, so it is not changed: delete it to get a new one`)
     }
     const all = [...new Set([...hostsOf(readPem(cert)), ...lacking])]
     // Adding a host must not shorten the certificate's validity.
-    const validDays = renews ? days : Math.max(days, daysLeft(name))
+    const validDays = renews ? days : Math.max(days, daysLeft(old))
     replace(name, await issue(authority(), { name, hosts: all, days: validDays, key: readPem(key) }))
   }
-  if (
-    renews &&
-    daysLeft("ca") < days &&
-    !made.includes("ca") &&
-    certificateOf("ca").subject === `CN=${authorityName}`
-  ) {
-    replace("ca", await makeAuthority(authorityName, authorityDays, authority().key))
+  const isEnding = (one: X509Certificate) => isMadeHere(one) && daysLeft(one) < days
+  if (renews && !made.includes("ca") && certificatesIn(readPem(ca.cert)).some(isEnding)) {
+    const { cert, certificate, key } = authority()
+    if (isEnding(certificate)) {
+      const renewed = await makeAuthority(authorityName, authorityDays, key)
+      replace("ca", { cert: readPem(ca.cert).replace(cert, renewed.cert) })
+    }
   }
   await update("server", addedHosts)
   for (const name of clients) await update(name, [])

@@ -87,7 +87,7 @@ export const issue = async (authority: KeyPair, { days, hosts = [], key, name }:
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage
   const cert = await x509.X509CertificateGenerator.create({
     subject: nameOf(name),
-    issuer: ca.subject,
+    issuer: ca.subjectName,
     publicKey: keys.publicKey,
     signingKey,
     signingAlgorithm: algorithm,
