@@ -5,15 +5,21 @@ import { readTokenKeys } from "@reefkv/grpc/tokens"
 import type { Notice } from "@reefkv/scheduler/internal"
 import { type AccessRules, Client, Clients } from "@reefkv/server"
 import { Clock, Effect } from "effect"
+import type { CheckedTls } from "./checkedTls.ts"
 import { readRightsFile } from "./rightsFile.ts"
 import { unusableFile } from "./securityNotices.ts"
 
 /** The minimum interval between two checks whether the files have changed. */
 const LOOK_AGAIN_MS = 1_000
 
+/** The maximum number of own common names, the current one and earlier ones, that count as servers. */
+const OWN_NAMES_MAX = 16
+
+type OwnTls = Tls & Partial<Pick<CheckedTls, "addRule">>
+
 export interface RightsOptions {
   /** The certificates of this process. A client with the same common name is another process of the cluster. */
-  readonly tls: Tls
+  readonly tls: OwnTls
   readonly allowedNames: AccessRules["allowedNames"]
   readonly rightsPath: string | undefined
   readonly tokenKeyPath: string | undefined
@@ -35,36 +41,77 @@ const tokenKeysIn = (path: string): AccessRules["tokenKeys"] => {
   }
 }
 
-const commonNameOf = ({ current }: Tls): string => {
-  const name = /^CN=(.+)$/m.exec(new X509Certificate(current().cert ?? "").subject)?.[1]
-  if (name === undefined)
+/** Returns the common names as `certificateNameOf` sees them. A peer accepts only a certificate with exactly one. */
+const commonNamesOf = (certificate: X509Certificate): ReadonlyArray<string> =>
+  [certificate.toLegacyObject().subject?.CN ?? []].flat()
+
+const needsOneName = (certificate: X509Certificate): string | undefined =>
+  commonNamesOf(certificate).length === 1 ? undefined : "it needs exactly one common name, by which peers identify it"
+
+type Listed = ReadonlyMap<string, Client>
+
+/**
+ * Returns a function that adds this process's common name to the listed clients, as a server. The names of earlier
+ * certificates stay servers, because open connections keep their certificates. The function returns the same object
+ * for as long as nothing changes.
+ */
+const makeWithOwnNames = (tls: OwnTls, warn: (text: string) => void): ((listed: Listed) => Listed) => {
+  let seen = tls.current()
+  const nameNow = () => commonNamesOf(new X509Certificate(seen.cert ?? ""))[0]
+  const first = nameNow()
+  if (first === undefined)
     throw new Error("the certificate of this process has no common name, so other processes cannot identify it")
-  return name
+  let names = [first]
+  let known: { readonly listed: Listed; readonly all: Listed } | undefined
+  return (listed) => {
+    const now = tls.current()
+    if (now !== seen) {
+      seen = now
+      const name = nameNow()
+      if (name !== undefined && name !== names[0]) {
+        if (listed.get(name)?.level !== "server") {
+          warn(
+            `the certificate has the new common name ${JSON.stringify(name)}, which other servers refuse until they have it too: replace their certificates before you restart a process`
+          )
+        }
+        names = [...new Set([name, ...names])].slice(0, OWN_NAMES_MAX)
+        known = undefined
+      }
+    }
+    if (known?.listed !== listed) {
+      const own = names.map((name) => [name, Client.ofCertificate(name, { server: true })] as const)
+      known = { listed, all: new Map([...listed, ...own]) }
+    }
+    return known.all
+  }
 }
 
-const certificatesIn = (path: string, tls: Tls, warn: (text: string) => void): ReadonlyMap<string, Client> => {
-  const own = commonNameOf(tls)
-  return readRightsFile(path, warn).set(own, Client.ofCertificate(own, { server: true }))
-}
+const makeWarn = Effect.map(
+  Effect.context<never>(),
+  (context) => (text: string) => Effect.runForkWith(context)(Effect.logWarning(text))
+)
 
 /**
  * Returns the access rules for a process without a rights file: only certificates with this process's common name count
  * as servers of the cluster.
  */
-export const ownNameOnly = (tls: Tls): Effect.Effect<Clients, string> =>
-  Effect.try({
-    try: () => {
-      const own = commonNameOf(tls)
-      const certificates = new Map([[own, Client.ofCertificate(own, { server: true })]])
-      const rules: AccessRules = { allowedNames: undefined, certificates, tokenKeys: undefined }
-      // The clock is a constant, because only tokens need the time.
-      return new Clients(
-        () => rules,
-        () => 0
-      )
-    },
-    catch: messageOf
-  })
+export const ownNameOnly = Effect.fnUntraced(function* (tls: OwnTls): Effect.fn.Return<Clients, string> {
+  const warn = yield* makeWarn
+  const withOwnNames = yield* Effect.try({ try: () => makeWithOwnNames(tls, warn), catch: messageOf })
+  tls.addRule?.(needsOneName)
+  const unlisted: Listed = new Map()
+  let rules: AccessRules = { allowedNames: undefined, certificates: withOwnNames(unlisted), tokenKeys: undefined }
+  let lookMs = performance.now()
+  const current = (): AccessRules => {
+    if (performance.now() - lookMs < LOOK_AGAIN_MS) return rules
+    lookMs = performance.now()
+    const certificates = withOwnNames(unlisted)
+    if (certificates !== rules.certificates) rules = { ...rules, certificates }
+    return rules
+  }
+  // The clock is a constant, because only tokens need the time.
+  return new Clients(current, () => 0)
+})
 
 /**
  * Loads the access rules, and reloads them when their files change. Fails with a message for the administrator if a
@@ -81,8 +128,14 @@ export const makeClients = Effect.fnUntraced(function* ({
 > {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
-  const context = yield* Effect.context<never>()
-  const warn = (text: string) => Effect.runForkWith(context)(Effect.logWarning(text))
+  const warn = yield* makeWarn
+  tls.addRule?.(needsOneName)
+  tls.addRule?.((certificate) => {
+    const [name = ""] = commonNamesOf(certificate)
+    return name !== "" && allowedNames?.has(name) === false
+      ? `security.cert-allowed-cn does not list its common name ${JSON.stringify(name)}`
+      : undefined
+  })
   const noTokens: Notice = {
     kind: "unusable-file",
     text: `${tokenKeyPath} is empty, so no token is accepted`,
@@ -98,13 +151,20 @@ export const makeClients = Effect.fnUntraced(function* ({
       changed: `the ${what} have changed`,
       unusable: `the changed ${what} cannot be used, so the previous ones remain in effect`
     })
-  const rights = yield* valueOf("rights of clients", rightsPath, (path) => certificatesIn(path, tls, warn))
+  const rights = yield* valueOf("rights of clients", rightsPath, (path) => readRightsFile(path, warn))
+  const withOwnNames =
+    rightsPath === undefined
+      ? undefined
+      : yield* Effect.try({ try: () => makeWithOwnNames(tls, warn), catch: messageOf })
   const keys = yield* valueOf("keys of tokens", tokenKeyPath, (path) => {
     const found = tokenKeysIn(path)
     if (found?.length === 0) warn(noTokens.text)
     return found
   })
-  const rulesNow = (): AccessRules => ({ allowedNames, certificates: rights.current(), tokenKeys: keys.current() })
+  const rulesNow = (): AccessRules => {
+    const listed = rights.current()
+    return { allowedNames, certificates: listed && withOwnNames?.(listed), tokenKeys: keys.current() }
+  }
   let known = rulesNow()
   let lookMs = nowMs()
   const current = (): AccessRules => {

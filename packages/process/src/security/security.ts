@@ -1,8 +1,9 @@
 /** Sets up TLS and access control for all ports and connections of a process, from its section [security]. */
 import { ConfigProblems, keyName, type securityKeys, type Values } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
-import { makeTls, Security, type TlsFiles } from "@reefkv/grpc"
+import { makeTls, Security, type Tls, type TlsFiles } from "@reefkv/grpc"
 import { PortAccess } from "@reefkv/server"
+import { shownPath } from "@reefkv/wire/internal"
 import { Console, Effect, Layer } from "effect"
 import { isLoopback } from "../settings/address.ts"
 import { makeClients } from "./rights.ts"
@@ -12,6 +13,23 @@ export type SecurityValues = Values<{ readonly security: typeof securityKeys }>[
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
 const given = (path: string): string | undefined => (path === "" ? undefined : expandHome(path))
+
+/** The certificates of the servers that run in this process, with the key of their files. */
+const running = new Map<Tls, string>()
+
+const serverTls = Effect.fnUntraced(function* (loaded: Tls, filesKey: string, address: string, certPath: string) {
+  // Load the checks lazily, because only servers with TLS need them.
+  const { makeCheckedTls } = yield* Effect.promise(() => import("./checkedTls.ts"))
+  const tls = yield* makeCheckedTls(loaded, { address, certPath: shownPath(certPath) })
+  running.set(tls, filesKey)
+  yield* Effect.addFinalizer(() => Effect.sync(() => running.delete(tls)))
+  return tls
+})
+
+/** The certificates for a node's own requests. They are its server's, so that a refused renewal is not used here. */
+const followingServer = (loaded: Tls, filesKey: string): Tls => ({
+  current: () => ([...running].find(([, key]) => key === filesKey)?.[0] ?? loaded).current()
+})
 
 /**
  * Makes the layer for TLS and access control. A server passes `address`, at which others reach it. Problems with its
@@ -36,12 +54,24 @@ export const securityLayer = (values: SecurityValues, address?: string): Layer.L
       }
       if (certPath === "") return Layer.empty
       const files: TlsFiles = { ca: given(caPath), cert: given(certPath), key: given(keyPath) }
-      const tls = yield* Effect.mapError(makeTls(files), ({ message }) => problem(`security: ${message}`))
+      const loaded = yield* makeTls(files, { logsChanges: false }).pipe(
+        Effect.mapError(({ message }) => problem(`security: ${message}`))
+      )
+      const filesKey = JSON.stringify(files)
+      const checked = address === undefined ? undefined : yield* serverTls(loaded, filesKey, address, certPath)
+      const tls = checked ?? followingServer(loaded, filesKey)
       const security = Layer.succeed(Security, { tls })
       const watching = (ofRights: WatchedSecurity["ofRights"]) =>
         address === undefined
           ? Layer.empty
-          : Layer.effectDiscard(watchSecurity({ tls, address, endWarningMs: values.certEndWarningMs, ofRights }))
+          : Layer.effectDiscard(
+              watchSecurity({
+                tls,
+                address,
+                endWarningMs: values.certEndWarningMs,
+                ofRights: () => [...(checked?.notices() ?? []), ...ofRights()]
+              })
+            )
       if (ofClients === undefined)
         return Layer.merge(
           security,

@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto"
 import { isIP } from "node:net"
+import { checkServerIdentity } from "node:tls"
 import type { Tls } from "@reefkv/grpc"
 import { endWarnings } from "@reefkv/grpc/internal"
 import { type Notice, Notices } from "@reefkv/scheduler/internal"
@@ -18,7 +19,7 @@ export interface WatchedSecurity {
   readonly address: string
   readonly endWarningMs: number
   /**
-   * Returns the notices about the files for access rights and tokens. They are not logged here, because the code that
+   * Returns the notices about renewals, access rights and tokens. They are not logged here, because the code that
    * reloads those files logs their changes.
    */
   readonly ofRights: () => ReadonlyArray<Notice>
@@ -28,18 +29,28 @@ export interface WatchedSecurity {
 export const unusableFile = (text: string): Notice => ({
   kind: "unusable-file",
   text,
-  advice: "Correct the file; it is reloaded automatically. The process could not start with it."
+  advice: "Correct the file; it is reloaded automatically. Do that before you restart the process."
 })
 
-const addressNotices = (cert: string, address: string): ReadonlyArray<Notice> => {
-  const host = address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
+const hostOf = (address: string): string => address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "")
+
+/** Returns why a client that connects to `address` would refuse the certificate, or undefined. */
+export const addressProblem = (own: X509Certificate, address: string): string | undefined => {
+  const host = hostOf(address)
   // Skip the check for a process that listens on all addresses and advertises none, because it does not know under
   // which names it is reached.
-  if (["", "0.0.0.0", "::"].includes(host)) return []
-  const own = new X509Certificate(cert)
-  if ((isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) !== undefined) return []
-  const text = `the certificate is not for the address ${host}, but for ${own.subjectAltName || "no address"}`
-  const advice = `Others cannot connect to this address. Add it with \`reefkv ctl certs FOLDER --hosts ${host}\`, and replace the file of security.cert-path.`
+  if (["", "0.0.0.0", "::"].includes(host)) return undefined
+  const isNamed =
+    isIP(host) === 0 ? checkServerIdentity(host, own.toLegacyObject()) === undefined : own.checkIP(host) !== undefined
+  return isNamed
+    ? undefined
+    : `the certificate is not for the address ${host}, but for ${own.subjectAltName || "no address"}`
+}
+
+const addressNotices = (cert: string, address: string): ReadonlyArray<Notice> => {
+  const text = addressProblem(new X509Certificate(cert), address)
+  if (text === undefined) return []
+  const advice = `Others cannot connect to this address. Add it with \`reefkv ctl certs FOLDER --hosts ${hostOf(address)}\`, and replace the file of security.cert-path.`
   return [{ kind: "unusable-file", text, advice }]
 }
 
