@@ -24,3 +24,9 @@ test.each(filesLike(/^compose.*\.yaml$/))("one service of %s builds the image, a
 test.each(filesLike(/^compose.*\.yaml$/))("`run ctl` with %s builds a missing image", (name) => {
   expect(Bun.YAML.parse(read(name)).services.ctl.build).toEqual({ context: "..", dockerfile: "deploy/Dockerfile" })
 })
+
+test.each(filesLike(/\.service$/))("%s stops at invalid settings, and can read a renewed key", (name) => {
+  expect(read(name)).toMatch(/^RestartPreventExitStatus=2\b/m)
+  expect(read(name)).toMatch(/^#SupplementaryGroups=reefkv-tls$/m)
+  expect(read(name)).not.toMatch(/^#?LoadCredential/m)
+})
