@@ -175,6 +175,8 @@ export class Indexer {
     const { background, work } = this
     const name = `of the indexes of ${collection}`
     const key = fillerKey(collection)
+    // The database can have been closed while the caller's code was loading.
+    background.signal.throwIfAborted()
     await refuseWhileRestoring(work.store, collection)
     return withLock(work.store, key, name, { ttl: "10s", wait: "7d" }, background, ({ signal, token }) =>
       body({ ...work, store: fenced(work.store, key, name, token), signal })
