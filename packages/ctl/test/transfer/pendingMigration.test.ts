@@ -14,3 +14,14 @@ test("an import reads the stored rows once for a unique field that a pending mig
   expect(outcome).toMatch(/^2 stored; .*the row \[7\] has the same mail/)
   expect(calls.up).toBe(299)
 })
+
+test("an import refuses the duplicate of an irregular row in one of its earlier batches", async () => {
+  await using files = await openFiles()
+  await files.db.in(older).putMany(Array.from({ length: 300 }, (_, id) => [id, { mail: `stored${id}` }]))
+  const definition = `${join(import.meta.dir, "pendingMigration.ts")}#newer`
+  await using source = await openFiles()
+  const mails = ["ADA", ...Array.from({ length: 1_000 }, (_, id) => `new${id}`), "ada"]
+  await source.db.in(older).putMany(mails.map((mail, at) => [1_000 + at, { mail }]))
+  const outcome = await files.imported("users", await source.exported("users"), { definition })
+  expect(outcome).toMatch(/^1001 stored; .*the row \[1000\] has the same mail/)
+})

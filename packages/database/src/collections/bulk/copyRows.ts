@@ -195,9 +195,9 @@ export const writeCopies = async (
       rows.push({ packed: one.packed, encoded: (await inVersion(version, definition, definition, one)).encoded })
     return rows
   }
-  if (hasSeveralForms(definition, shape))
-    await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length))
   const rows = await inForm(shape.version)
+  if (hasSeveralForms(definition, shape))
+    await checkUniqueAcrossVersions(txn, definition, shape, await inForm(definition.migrations.length), rows)
   // Delete all rows first, because rows may swap unique values. This is not done when each page commits separately,
   // where it could lose rows.
   const deletesFirst = !isOwn && shape.target.indexes.some(({ isUnique }) => isUnique)

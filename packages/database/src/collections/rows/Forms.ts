@@ -12,7 +12,7 @@ import {
 } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError } from "../../errors/errors.ts"
-import { orElse } from "../../schemas/compare.ts"
+import { isEqual, orElse } from "../../schemas/compare.ts"
 import { migrated, oldestVersionOf } from "../../schemas/upgraded.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { areSameEntries, entriesNotIn, entriesOf, fieldsOf } from "../definitions/indexEntries.ts"
@@ -115,7 +115,9 @@ export class Forms {
       const value = await this.storedIn(definition.migrations.length, packed, row)
       if (value === undefined) return []
       const [stored, form] = [decodeValue(row.encoded), this.formOf(value, version)]
+      const isAsStored = isEqual(form, stored)
       const isOwned = (name: string) =>
+        isAsStored ||
         entriesNotIn(this.entriesIn(name, form, packed), this.entriesIn(name, stored, packed)).length === 0
       return needs.flatMap((need) => {
         const values = this.valuesIn(need.field, value, packed)

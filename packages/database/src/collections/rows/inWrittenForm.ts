@@ -29,6 +29,6 @@ export const inWrittenForm = async (
     const value = await olderForm(definition, decodeValue(row.encoded), version, details, before)
     written.push({ packed: row.packed, encoded: encoded(value, details, limits) })
   }
-  await checkUniqueAcrossVersions(txn, definition, shape, rows)
+  await checkUniqueAcrossVersions(txn, definition, shape, rows, before === undefined ? [] : written)
   return version === migrations.length ? rows : written
 }

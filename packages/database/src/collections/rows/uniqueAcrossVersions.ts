@@ -12,9 +12,10 @@
  *    writes commit one at a time.
  *
  * The gap is in case 2, in a large collection: a write misses an irregular row that the scan has not seen, because the
- * older program has written it later, or the scan has not reached it. Case 2 also assumes there that `down` computes the
- * old value from this field alone. `upgrade` refuses these duplicates, like those of the older program, which cannot
- * check the new form. After a migration without `down`, the old rows count only once they are rewritten.
+ * older program or another process has written it later, or the scan has not reached it. Case 2 also assumes there that
+ * `down` computes the old value from this field alone. `upgrade` refuses these duplicates, like those of the older
+ * program, which cannot check the new form. After a migration without `down`, the old rows count only once they are
+ * rewritten.
  */
 import type { Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { recordedView, unrecordedView } from "@reefkv/client/internal"
@@ -47,20 +48,21 @@ export const hasSeveralForms = (definition: AnyCollection, shape: Shape): boolea
 
 /**
  * Throws CollectionError if another row has the same value in a unique field. Must be called before the rows are
- * written.
+ * written. `kept` has the written form of the rows that can be irregular, because they keep parts of a stored value.
  */
 export const checkUniqueAcrossVersions = async (
   txn: KvTransaction,
   definition: AnyCollection,
   shape: Shape,
-  rows: ReadonlyArray<NewRow>
+  rows: ReadonlyArray<NewRow>,
+  kept: ReadonlyArray<NewRow> = []
 ): Promise<void> => {
   const check = new UniqueCheck(txn, definition, shape, rows)
   for (const need of check.forms.changing(await needsOf(definition))) await check.checkDeclared(need)
   for (const name of suspendedIn(shape.stored)) {
     for (const row of check.changed(declaredNameOf(name), shape.version)) check.addToScan(row, true)
   }
-  await check.scan()
+  await check.scan(kept)
 }
 
 /** Looks for the irregular rows again, if the definition's writes depend on them. */
@@ -155,14 +157,14 @@ class UniqueCheck {
     }
   }
 
-  async scan(): Promise<void> {
+  async scan(kept: ReadonlyArray<NewRow>): Promise<void> {
     const { definition, txn } = this
     if (this.open.size === 0) return
     const sharedKey = uniqueCheckKey(definition.name)
     const claims = [...this.open.values()].flatMap((one) => [...new Set(one.claims.values())])
     // Two writers of a value conflict at this key, even if they use different indexes, or one of them uses none.
     for (const { values } of claims) for (const value of values) txn.delete(join(sharedKey, value))
-    if (!this.needsAllRows && (await this.checkIrregular(claims))) return
+    if (!this.needsAllRows && (await this.checkIrregular(claims, kept))) return
     // Write a shared key, so that two transactions that both scan all rows conflict. Neither scan would see the other
     // transaction's new rows.
     txn.delete(sharedKey)
@@ -172,7 +174,7 @@ class UniqueCheck {
   }
 
   /** Checks the rows that the indexes can have missed. Returns false if they are not known. */
-  private async checkIrregular(claims: ReadonlyArray<Claim>): Promise<boolean> {
+  private async checkIrregular(claims: ReadonlyArray<Claim>, kept: ReadonlyArray<NewRow>): Promise<boolean> {
     const { definition, forms, shape, txn } = this
     const { irregular } = shape.shapes
     if (irregular === undefined) return false
@@ -189,6 +191,9 @@ class UniqueCheck {
     }
     const missed = forms.missedValues(forms.unlisted(await needsOf(definition)))
     const scan = await irregular.forWrite(definition, stored, missed)
+    // The scan has passed these rows, or cannot see them before their commit.
+    for (const { encoded, packed } of kept)
+      await scan.add(packed, { encoded, expiresMs: Number.POSITIVE_INFINITY, version: shape.version })
     for (const claim of claims) {
       for (const value of claim.values) {
         const holders = scan.holdersOf(idOf(claim.field, mapKey(value)))

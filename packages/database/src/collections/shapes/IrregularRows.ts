@@ -62,6 +62,11 @@ class Scan {
     return [...(this.holders.get(id) ?? []), ...(this.earlier?.get(id) ?? [])]
   }
 
+  /** Remembers the row if it is irregular. */
+  async add(packed: Uint8Array, row: Row): Promise<void> {
+    for (const id of await this.missed(packed, row)) this.remember(id, packed)
+  }
+
   /** Reads the remaining rows. Each page has its own snapshot, so that a long scan holds back no garbage collection. */
   async run(store: ByteStore, { clock, signal }: Lifetime, isReplaced = () => false): Promise<void> {
     const { length } = rowsOf(this.collection)
@@ -73,8 +78,7 @@ class Scan {
         for await (const entries of entryPages(store.snapshot(), range, limit, false)) found.push(...entries)
         const page = this.size.cut(found, ([, bytes]) => bytes.length)
         for (const [key, bytes] of page) {
-          const packed = key.subarray(length)
-          for (const id of await this.missed(packed, decodeRow(bytes))) this.remember(id, packed)
+          await this.add(key.subarray(length), decodeRow(bytes))
           this.bytes += bytes.length
         }
         const last = page.length === found.length && found.length < limit ? undefined : page.at(-1)
@@ -93,8 +97,10 @@ class Scan {
   }
 
   private remember(id: string, packed: Uint8Array): void {
+    const known = this.holders.get(id) ?? []
+    if (known.some((one) => Buffer.compare(one, packed) === 0)) return
     if (++this.values > irregularValuesMax) this.holders.clear()
-    else this.holders.set(id, [...(this.holders.get(id) ?? []), new Uint8Array(packed)])
+    else this.holders.set(id, [...known, new Uint8Array(packed)])
   }
 }
 
@@ -130,7 +136,7 @@ export class IrregularRows {
     definition: AnyCollection,
     shape: StoredShape,
     missed: MissedValues
-  ): Promise<Pick<Scan, "holdersOf">> {
+  ): Promise<Pick<Scan, "add" | "holdersOf">> {
     let { scan } = this.slotOf(definition)
     if (scan === undefined || (shape.changes > scan.shape.changes && stageOf(shape) !== stageOf(scan.shape))) {
       scan = this.replace(definition, shape, missed)

@@ -531,6 +531,28 @@ describe("a unique field that a pending migration does not list", () => {
     expect(await reasonOf(finish())).toBe("taken")
   })
 
+  test("is checked against an irregular row that the process has copied after its scan", async () => {
+    await fill(300)
+    await db.in(first).put(-1, { a: "ADA" })
+    await db.transaction(async (before) => {
+      await before.in(first).get(-1)
+      const other = world.process().in(folded)
+      await other.delete(-1)
+      await other.copyFrom(before.in(first))
+      expect(await reasonOf(other.insert(-2, { a: "ada" }))).toBe("taken")
+    })
+  })
+
+  test("is checked against an irregular row to which the process has given another value", async () => {
+    const unique = [["team", "a"]]
+    const up = (row) => ({ ...row, a: row.a.toLowerCase() })
+    const [older, newer] = [rows({ unique }), rows({ unique, migrations: [{ up, down: (row) => row }] })]
+    await db.in(older).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
+    await db.in(newer).patch(7, { team: 2 })
+    expect(await reasonOf(db.in(newer).insert(-1, { team: 2, a: "v7" }))).toBe("taken")
+    expect(await reasonOf(db.in(newer).insert(-1, { team: 1, a: "v7" }))).toBe("done")
+  })
+
   test("is folded in a large collection", async () => {
     await fill(300)
     expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
