@@ -220,3 +220,18 @@ test("without a leader, GetMembers fails for client-py, which cannot reconnect a
     yield* eventually(Effect.filterOrFail(list, ({ leader }) => leader === undefined))
     expect(yield* statusForPython(tls.app, last.address)).toBe(GrpcCode.unavailable)
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise))
+
+test("a leader does not stop within the second in which client-rust cannot reconnect", () =>
+  Effect.gen(function* () {
+    const { members, tls } = yield* startGroup
+    const list = members[0].app.unary(PD.methods.GetMembers, pdpb.GetMembersRequest.create())
+    const named = yield* eventually(Effect.filterOrFail(list, ({ leader }) => leader !== undefined))
+    const leader = members.find(({ name }) => name === named.leader.name)
+    const connect = ({ address }) =>
+      eventually(Effect.filterOrFail(statusForPython(tls.app, address), (status) => status === 0))
+    const beforeMs = performance.now()
+    yield* connect(leader)
+    yield* Scope.close(leader.scope, Exit.void)
+    expect(performance.now() - beforeMs).toBeGreaterThan(1_000)
+    for (const member of members) if (member !== leader) yield* connect(member)
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise))
