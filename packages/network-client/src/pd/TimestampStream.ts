@@ -5,22 +5,29 @@
  * batched too.
  *
  * Each caller gets either its timestamp or an error, exactly once. After an error, the next caller opens a new stream.
+ * A caller that reaches its deadline fails alone, because the others may have more time.
  */
 
 import { GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
 import { defaultPdTimes, type PdChannel } from "@reefkv/pd-client"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
 import { timeoutText } from "@reefkv/wire/internal"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import type { Defer } from "../time/Defer.ts"
+import { monotonicMs } from "../time/monotonicMs.ts"
 
 /** The maximum number of timestamps in one request. Source: pd `client`, maxMergeTSORequests. */
 const batchMax = 10_000
 
 export interface TimestampTaker {
+  /** On the monotonic clock. Without it, the caller waits until the request times out. */
+  readonly deadlineMs?: number | undefined
   onTimestamp(ts: bigint): void
   onFail(error: GrpcError): void
 }
+
+/** Replaces a caller that has timed out, because the response still has a timestamp for it. */
+const gone: TimestampTaker = { onTimestamp: () => {}, onFail: () => {} }
 
 export class TimestampStream {
   /** How far timestamps were ahead of the scheduler's clock in the last response. See `PdClient.leadMs`. */
@@ -38,6 +45,10 @@ export class TimestampStream {
    */
   private lastOutdated = 0
   private isWatched = false
+  /** When the timer of `watch` fires. A later deadline needs no timer of its own, and the default timeout is later. */
+  private watchedUntilMs = Number.NEGATIVE_INFINITY
+  /** When the timer for an earlier deadline fires. */
+  private alarmMs = Number.POSITIVE_INFINITY
   private readonly fork: (effect: Effect.Effect<void>) => unknown
   private readonly defer: Defer
   /** The timeout of a request, after which the scheduler is assumed to be gone. */
@@ -67,6 +78,7 @@ export class TimestampStream {
 
   take(taker: TimestampTaker): void {
     this.waiting.push(taker)
+    if (taker.deadlineMs !== undefined) this.wakeAt(taker.deadlineMs)
     if (this.asked.length === 0 && this.waiting.length === 1) this.defer(() => this.ask())
   }
   /** Withdraws a caller that no longer wants its timestamp. */
@@ -98,12 +110,47 @@ export class TimestampStream {
     const request = this.requests
     const look = Effect.sync(() => {
       this.isWatched = false
+      this.watchedUntilMs = Number.NEGATIVE_INFINITY
       if (this.asked.length === 0) return
       if (this.requests === request)
         this.reset(`the timestamp request timed out after ${timeoutText(this.answerMsMax)}`)
       else this.watch()
     })
-    this.fork(Effect.andThen(Effect.sleep(this.answerMsMax), look))
+    const sleep = Clock.clockWith((clock) => {
+      this.watchedUntilMs = monotonicMs(clock) + this.answerMsMax
+      this.wakeAtFirstDeadline()
+      return Effect.sleep(this.answerMsMax)
+    })
+    this.fork(Effect.andThen(sleep, look))
+  }
+
+  private wakeAtFirstDeadline(): void {
+    let firstMs = Number.POSITIVE_INFINITY
+    for (const takers of [this.asked, this.waiting])
+      for (const { deadlineMs = firstMs } of takers) firstMs = Math.min(firstMs, deadlineMs)
+    this.wakeAt(firstMs)
+  }
+
+  /** Sets the timer for deadlines, which all callers share, unless a timer fires before `atMs` anyway. */
+  private wakeAt(atMs: number): void {
+    if (atMs >= this.watchedUntilMs || atMs >= this.alarmMs) return
+    this.alarmMs = atMs
+    const alarm = Clock.clockWith((clock) =>
+      Effect.map(Effect.sleep(Math.max(1, Math.ceil(atMs - monotonicMs(clock)))), () => {
+        if (this.alarmMs === atMs) this.onAlarm(monotonicMs(clock))
+      })
+    )
+    this.fork(alarm)
+  }
+
+  private onAlarm(nowMs: number): void {
+    const isDue = ({ deadlineMs }: TimestampTaker): boolean => deadlineMs !== undefined && deadlineMs <= nowMs
+    const due = [...this.asked, ...this.waiting].filter(isDue)
+    this.asked = this.asked.map((taker) => (isDue(taker) ? gone : taker))
+    this.waiting = this.waiting.filter((taker) => !isDue(taker))
+    this.alarmMs = Number.POSITIVE_INFINITY
+    this.wakeAtFirstDeadline()
+    for (const taker of due) taker.onFail(new GrpcError({ code: GrpcCode.deadlineExceeded, message: "timed out" }))
   }
 
   private open(): RequestStream<pdpb.TsoRequest> {

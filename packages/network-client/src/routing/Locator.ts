@@ -36,7 +36,7 @@ const BATCH_MAX = 128
 /** The maximum total size of the keys in one request. A single key may exceed it. */
 const BATCH_BYTES_MAX = 1024 * 1024
 /** The timeout of one request; the caller may try again. */
-const ASK_MS = 5_000
+export const ASK_MS = 5_000
 /** How long lookups wait for the scheduler before dropped regions are used again. */
 const PATIENCE_MS = 500
 /**

@@ -12,7 +12,7 @@ import { KvError } from "../contract/KvError.ts"
 import { type KeyItem, sizeOf } from "../contract/keys.ts"
 import type { Stores } from "../store/Stores.ts"
 import type { BatchCommand, RegionReply } from "./Command.ts"
-import type { Locator } from "./Locator.ts"
+import { ASK_MS, type Locator } from "./Locator.ts"
 import { type CachedRegion, holds, type RegionCache } from "./RegionCache.ts"
 import type { Runner } from "./Runner.ts"
 
@@ -149,16 +149,23 @@ const locateAll = Effect.fnUntraced(function* <Item extends KeyItem>(
 ): Effect.fn.Return<ReadonlyArray<ReadonlyArray<Item>>, KvError> {
   const known = groupByRegion(cache, items)
   if (known.unknown.length === 0) return known.groups
-  const failure = yield* Effect.callback<KvError | undefined>((resume) => {
+  const lookUps = Effect.callback<KvError | undefined>((resume) => {
     let open = known.unknown.length
     let last: KvError | undefined
     for (const item of known.unknown) {
       locator.locate(item.key, false, (located) => {
         if (Result.isFailure(located)) last = located.failure
-        if (--open === 0) resume(Effect.succeed(last))
+        // After a failure, wait for the other lookups only if their next request ends before the deadline.
+        const isLate = last !== undefined && runner.nowMs() + ASK_MS > deadlineMs
+        if (--open === 0 || isLate) resume(Effect.succeed(last))
       })
     }
   })
+  // A lookup can wait for the requests of other calls, and then for its own. A longer timeout needs no timer.
+  const leftMs = Math.max(1, Math.ceil(deadlineMs - runner.nowMs()))
+  const failure = yield* leftMs >= 2 * ASK_MS
+    ? lookUps
+    : Effect.timeoutOrElse(lookUps, { duration: leftMs, orElse: () => Effect.undefined })
   // If the scheduler is unavailable, the commands below ask it again until the deadline.
   if (failure !== undefined && failure.reason !== "unavailable") return yield* failure
   if (runner.nowMs() >= deadlineMs) {

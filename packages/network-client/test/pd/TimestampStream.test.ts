@@ -9,7 +9,7 @@ import { TimestampStream } from "../../src/pd/TimestampStream.ts"
 const withStream = (
   body: (scheduler: {
     readonly stream: TimestampStream
-    readonly take: (callers: number) => void
+    readonly take: (callers: number, deadlineMs?: number) => void
     readonly requests: Array<number>
     readonly answer: (logical: number, count?: number) => void
     readonly ends: Array<string>
@@ -33,9 +33,10 @@ const withStream = (
       yield* FiberSet.makeRuntime<never, void, never>(),
       (task) => tasks.push(task)
     )
-    const take = (callers: number): void => {
+    const take = (callers: number, deadlineMs?: number): void => {
       for (let i = 0; i < callers; i++) {
         stream.take({
+          deadlineMs,
           onTimestamp: (ts) => ends.push(`${ts - composeTimestamp(7, 0)}`),
           onFail: (error) => ends.push(error.message)
         })
@@ -112,3 +113,24 @@ describe("timestamps", () => {
       })
     ))
 })
+
+test("a caller fails alone at its deadline, and the others get their own timestamps", () =>
+  withStream(({ answer, ends, requests, take }) =>
+    Effect.gen(function* () {
+      take(1, 500)
+      take(1, 15_000)
+      take(1, 200)
+      yield* TestClock.adjust(199)
+      expect(ends).toEqual([])
+      yield* TestClock.adjust(1)
+      expect(ends).toEqual(["timed out"])
+      yield* TestClock.adjust(300)
+      expect(ends).toEqual(["timed out", "timed out"])
+      answer(1)
+      answer(2)
+      expect([ends, requests]).toEqual([
+        ["timed out", "timed out", "2"],
+        [1, 1]
+      ])
+    })
+  ))

@@ -69,7 +69,8 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
     }
     timestamps.takeAtOnce(
       (ts) => send(ts, ts),
-      () => leave(notSent)
+      () => leave(notSent),
+      txn.deadlineMs
     )
   })
 }

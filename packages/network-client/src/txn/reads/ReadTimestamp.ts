@@ -17,6 +17,9 @@ import type { TxnRequests } from "../requests/TxnRequests.ts"
  */
 const firstReadPatienceMs = 20
 
+/** If a request for a timestamp fails within this time, the slow path may start with a whole timeout. */
+const atOnceMsMax = 10
+
 const nothing = (): void => {}
 
 export class ReadTimestamp {
@@ -50,7 +53,7 @@ export class ReadTimestamp {
     if (this.ts !== undefined) return Effect.succeed(this.ts)
     this.isRequested = true
     if (this.waiting === undefined) return Effect.map(this.parts.timestamp(deadlineMs), (ts) => this.set(ts))
-    return Effect.callback((resume) => this.afterFirstRead(() => resume(this.takeUntil(deadlineMs))))
+    return Effect.callback((resume) => this.afterFirstRead(deadlineMs, () => resume(this.takeUntil(deadlineMs))))
   }
 
   /**
@@ -80,20 +83,20 @@ export class ReadTimestamp {
     this.patience?.interruptUnsafe()
     for (const goOn of waiting) goOn()
   }
-  private afterFirstRead(goOn: () => void): void {
+  private afterFirstRead(deadlineMs: number | undefined, goOn: () => void): void {
     if (this.waiting === undefined) goOn()
     else if (this.waiting.push(goOn) === 1)
       this.patience = this.parts.routing.fork(
-        Effect.map(Effect.sleep(firstReadPatienceMs), () => this.overtakeFirstRead())
+        Effect.map(Effect.sleep(firstReadPatienceMs), () => this.overtakeFirstRead(deadlineMs))
       )
   }
-  private overtakeFirstRead(): void {
+  private overtakeFirstRead(deadlineMs: number | undefined): void {
     this.patience = undefined
     const end = (ts?: bigint): void => {
       if (ts !== undefined) this.set(ts)
       this.endFirstRead()
     }
-    this.parts.timestamps.takeAtOnce(end, () => end())
+    this.parts.timestamps.takeAtOnce(end, () => end(), deadlineMs)
   }
 
   /**
@@ -129,18 +132,36 @@ export class ReadTimestamp {
 
   /**
    * A callback version of `take` that needs no fiber. After `onFail`, the caller should use `take`, which retries or
-   * reports the error.
+   * reports the error. If `onFail` gets an error, the call must fail with it instead.
    */
-  takeAtOnce(onTaken: () => void, onFail: () => void): void {
+  takeAtOnce(onTaken: () => void, onFail: (error?: KvError) => void): void {
+    this.takeAtOnceUntil(this.parts.isInProcess ? undefined : this.deadlineMs(), onTaken, onFail)
+  }
+  private takeAtOnceUntil(
+    deadlineMs: number | undefined,
+    onTaken: () => void,
+    onFail: (error?: KvError) => void
+  ): void {
     if (this.waiting !== undefined) {
-      this.afterFirstRead(() => (this.ts === undefined ? this.takeAtOnce(onTaken, onFail) : onTaken()))
+      this.afterFirstRead(deadlineMs, () =>
+        this.ts === undefined ? this.takeAtOnceUntil(deadlineMs, onTaken, onFail) : onTaken()
+      )
       return
     }
     this.isRequested = true
-    this.parts.timestamps.takeAtOnce((ts) => {
-      this.set(ts)
-      onTaken()
-    }, onFail)
+    this.parts.timestamps.takeAtOnce(
+      (ts) => {
+        this.set(ts)
+        onTaken()
+      },
+      () => {
+        // Retry here if the call has already waited, because `take` would start a snapshot's timeout again.
+        if (deadlineMs === undefined || this.deadlineMs() <= deadlineMs + atOnceMsMax) return onFail()
+        const retried = Effect.match(this.takeUntil(deadlineMs), { onSuccess: () => onFail(), onFailure: onFail })
+        Effect.runFork(retried, this.parts.routing.runOptions)
+      },
+      deadlineMs
+    )
   }
 }
 
@@ -185,11 +206,15 @@ export class MomentTimestamp extends ReadTimestamp {
       onFail()
       return
     }
-    this.parts.timestamps.takeAtOnce((ts) => {
-      if (this.failure !== undefined) return onFail()
-      this.set(ts)
-      onTaken()
-    }, onFail)
+    this.parts.timestamps.takeAtOnce(
+      (ts) => {
+        if (this.failure !== undefined) return onFail()
+        this.set(ts)
+        onTaken()
+      },
+      () => onFail(),
+      this.firstDeadlineMs
+    )
   }
 }
 

@@ -64,10 +64,10 @@ export class RecordedReads extends SnapshotReads {
     )
   }
 
-  override async getAsync(key: Uint8Array): Promise<Uint8Array | undefined> {
+  override async getAsync(key: Uint8Array, deadlineMs?: number): Promise<Uint8Array | undefined> {
     this.openReads++
     try {
-      const value = await super.getAsync(key)
+      const value = await super.getAsync(key, deadlineMs)
       this.readSet.addKey(key, value)
       return value
     } finally {

@@ -192,7 +192,7 @@ export class SnapshotReads {
       (this.ts.mayComeFromStore && !this.ts.isInFirstRead && runner.offers(firstKeyOf(lookup), StoreFeature.timestamp))
     )
       send()
-    else this.ts.takeAtOnce(send, () => done(undefined))
+    else this.ts.takeAtOnce(send, (error) => (error === undefined ? done(undefined) : onFail(error)))
   }
 
   /**
@@ -229,14 +229,14 @@ export class SnapshotReads {
   }
 
   /** A promise version of `get`. It needs a fiber only on slow paths, such as when the key is locked. */
-  getAsync(key: Uint8Array): Promise<Uint8Array | undefined> {
+  getAsync(key: Uint8Array, deadlineMs?: number): Promise<Uint8Array | undefined> {
     const ts = this.ts.known
     if (ts === undefined) return this.getWithTimestamp(key)
     const { codec, runner } = this.parts.routing
     return runner.promised(
       () => ({
         command: getCommand(codec, key, this.pointAt(ts)),
-        timeoutMs: Math.max(1, this.deadlineMs() - runner.nowMs())
+        timeoutMs: Math.max(1, (deadlineMs ?? this.deadlineMs()) - runner.nowMs())
       }),
       ({ value: { error, notFound, value } }) => {
         if (error !== undefined) return Effect.runPromise(this.get(key), this.parts.routing.runOptions)
@@ -249,16 +249,23 @@ export class SnapshotReads {
 
   private getWithTimestamp(key: Uint8Array): Promise<Uint8Array | undefined> {
     const { routing } = this.parts
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const again = (): void => resolve(this.getAsync(key))
       const first = firstGet(key)
       if (!this.mayReadFirst(first))
-        return this.ts.takeAtOnce(again, () => resolve(Effect.runPromise(this.get(key), routing.runOptions)))
+        return this.ts.takeAtOnce(again, (error) =>
+          error === undefined ? resolve(Effect.runPromise(this.get(key), routing.runOptions)) : reject(error)
+        )
       routing.runner.check()
       const deadlineMs = this.deadlineMs()
-      const wait = (): void =>
-        resolve(Effect.runPromise(this.ts.takeUntil(deadlineMs), routing.runOptions).then(() => this.getAsync(key)))
-      const onDeclined = (): void => (this.ts.known === undefined ? wait() : again())
+      // Keep the deadline, because the first read may have used half of the call's time.
+      const read = () => this.getAsync(key, deadlineMs)
+      const onDeclined = (): void =>
+        resolve(
+          this.ts.known === undefined
+            ? Effect.runPromise(this.ts.takeUntil(deadlineMs), routing.runOptions).then(read)
+            : read()
+        )
       sendFirstRead(routing, this.ts, first, deadlineMs, { onResult: resolve, onDeclined })
     })
   }

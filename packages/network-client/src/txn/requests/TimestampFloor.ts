@@ -43,8 +43,8 @@ export class TimestampFloor implements TimestampSource {
     })
   }
 
-  timestampAtOnce(onTimestamp: (ts: bigint) => void, onFail: () => void): void {
-    if (this.withheld === undefined) this.pd.timestampAtOnce(onTimestamp, onFail)
+  timestampAtOnce(onTimestamp: (ts: bigint) => void, onFail: () => void, deadlineMs?: number): void {
+    if (this.withheld === undefined) this.pd.timestampAtOnce(onTimestamp, onFail, deadlineMs)
     else onFail()
   }
 

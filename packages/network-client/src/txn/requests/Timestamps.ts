@@ -65,11 +65,11 @@ export class Timestamps {
   }
 
   /** A callback version of `take` that needs no fiber. After `onFail`, the caller should use `take`. */
-  takeAtOnce(onTimestamp: (ts: bigint) => void, onFail: () => void): void {
-    if (this.oldest === undefined) this.pd.timestampAtOnce(onTimestamp, onFail)
+  takeAtOnce(onTimestamp: (ts: bigint) => void, onFail: () => void, deadlineMs?: number): void {
+    if (this.oldest === undefined) this.pd.timestampAtOnce(onTimestamp, onFail, deadlineMs)
     else {
       const offer = this.offerTo(this.moments)
-      this.pd.timestampAtOnce((ts) => (offer(ts) === "free" ? onTimestamp(ts) : onFail()), onFail)
+      this.pd.timestampAtOnce((ts) => (offer(ts) === "free" ? onTimestamp(ts) : onFail()), onFail, deadlineMs)
     }
   }
 
