@@ -53,11 +53,31 @@ export const withoutPreloads = (nodeOptions: string): string =>
  * Returns true if the program has replaced `process.env` by an ordinary object. Only the real environment converts an
  * assigned number to a string.
  */
-const isEnvReplaced = (nodeOptions: string): boolean => {
+const isEnvReplaced = (nodeOptions: string | undefined): boolean => {
+  // A proxy around a copy can imitate the conversion.
+  if (process.getBuiltinModule("node:util").types.isProxy(process.env)) return true
   Reflect.set(process.env, "NODE_OPTIONS", 0)
   const isReal = process.env["NODE_OPTIONS"] === "0"
-  Reflect.set(process.env, "NODE_OPTIONS", nodeOptions)
+  if (nodeOptions === undefined) Reflect.deleteProperty(process.env, "NODE_OPTIONS")
+  else Reflect.set(process.env, "NODE_OPTIONS", nodeOptions)
   return !isReal
+}
+
+let reported: { readonly NODE_OPTIONS?: string } | undefined
+
+/** Returns NODE_OPTIONS of the real environment, which only Node's diagnostic report shows once `process.env` is gone. */
+const realNodeOptions = (): string | undefined => {
+  if (reported === undefined) {
+    // The report would otherwise look up the name of each socket's peer.
+    const excludeNetwork: unknown = Reflect.get(process.report, "excludeNetwork")
+    Reflect.set(process.report, "excludeNetwork", true)
+    try {
+      reported = Reflect.get(process.report.getReport(), "environmentVariables") ?? {}
+    } finally {
+      Reflect.set(process.report, "excludeNetwork", excludeNetwork)
+    }
+  }
+  return reported?.NODE_OPTIONS
 }
 
 interface ThreadOptions extends Pick<WorkerOptions, "resourceLimits" | "workerData"> {
@@ -74,10 +94,12 @@ export const startThread = (program: URL | string, { runsApplicationCode, ...opt
   const start = (more?: WorkerOptions) =>
     new threads.Worker(program, { ...options, ...more, execArgv: threadArguments(process.execArgv) })
   // NODE_OPTIONS is not read on Deno, which could prompt for permission.
-  const nodeOptions = process.versions["deno"] === undefined ? process.env["NODE_OPTIONS"] : undefined
-  if (nodeOptions === undefined || runsApplicationCode) return start()
-  if (isEnvReplaced(nodeOptions)) {
-    // By default a `Worker` copies the real environment, which this object cannot change.
+  if (process.versions["deno"] !== undefined || runsApplicationCode) return start()
+  const given = process.env["NODE_OPTIONS"]
+  if (given === undefined && process.versions["bun"] !== undefined) return start()
+  if (isEnvReplaced(given)) {
+    // By default a `Worker` copies the real environment, which this object cannot change, and may not even show.
+    const nodeOptions = given ?? realNodeOptions() ?? ""
     const startWith = (NODE_OPTIONS: string) => start({ env: { ...process.env, NODE_OPTIONS } })
     try {
       return startWith(withoutPreloads(nodeOptions))
@@ -87,12 +109,13 @@ export const startThread = (program: URL | string, { runsApplicationCode, ...opt
       return startWith(threadArguments(nodeOptions.match(argumentPattern) ?? []).join(" "))
     }
   }
+  if (given === undefined) return start()
   // Change the variable temporarily, because the `Worker` constructor copies the environment. If the `env` option were
   // used instead, Node would refuse process-wide flags such as --use-openssl-ca.
-  process.env["NODE_OPTIONS"] = withoutPreloads(nodeOptions)
+  process.env["NODE_OPTIONS"] = withoutPreloads(given)
   try {
     return start()
   } finally {
-    process.env["NODE_OPTIONS"] = nodeOptions
+    process.env["NODE_OPTIONS"] = given
   }
 }
