@@ -161,6 +161,7 @@ export class Mirror {
     // Check for an interruption of the feed before setting `isBuilt`, because an interruption is fatal only during the
     // build.
     this.onProgress()
+    this.feed?.onScanEnded()
     this.isBuilt = true
     this.onProgress()
   }

@@ -2,7 +2,9 @@
  * Owns the SQLite thread and the mirrors of one `openSql`. They are started, or replaced after a failure, only when a
  * call needs them.
  */
+
 import { KvError } from "@reefkv/client"
+import { isTokenOutage } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import type { Host } from "@reefkv/database/internal/rows"
 import type { Call, Calls } from "./Calls.ts"
@@ -70,7 +72,8 @@ export class Replica {
         const failed = mirrors.find(({ ended }) => ended !== undefined && ended.error === error)
         const mayPass = failed !== undefined && (older.includes(failed) || isPassing(failed))
         // One request of a build can time out on a busy cluster. A query reports that, but `ready` has more time.
-        const mayWait = retryUntilMs !== undefined && this.thread === thread && isUnanswered(error)
+        const mayWait =
+          retryUntilMs !== undefined && this.thread === thread && (isUnanswered(error) || isTokenOutage(error))
         if (isUsed || !(mayPass || mayWait)) throw error
         if (mayWait && clock.nowMs() < retryUntilMs) await clock.pause(retryPauseMs, call.signal)
         else if (++attempts === attemptsMax) throw error

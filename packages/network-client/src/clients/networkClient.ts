@@ -8,6 +8,7 @@ import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { guardedListener } from "../contract/listeners.ts"
 import type { ServerKind } from "../contract/Servers.ts"
 import { wrongTls } from "../contract/tlsOption.ts"
+import { withOutages } from "../contract/tokenOutage.ts"
 import { type KeyForm, keyspaceForm } from "../keyForm/KeyForm.ts"
 import { noV2 } from "../keyForm/refusals.ts"
 import { searchedForm } from "../keyForm/searchedForm.ts"
@@ -132,7 +133,10 @@ export const withSecurity = Effect.fnUntraced(function* <A, E, R>(
       makeTokenSource(given),
       ({ message }) => new KvError({ reason: "denied", message: `there is no token: ${message}` })
     )
-    return yield* Effect.provideService(withSecurity(others, work), Security, { ...provided, token })
+    return yield* Effect.provideService(withSecurity(others, work), Security, {
+      ...provided,
+      token: withOutages(token)
+    })
   }
   const files = options.tls ?? (isHttps && provided.tls === undefined ? {} : undefined)
   if (files === undefined) return yield* work

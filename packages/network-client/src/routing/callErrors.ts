@@ -5,6 +5,7 @@ import { isOverLimit, printable, type StoreId } from "@reefkv/wire"
 import { timeoutText } from "@reefkv/wire/internal"
 import { isNotConnected, isUnknownHost } from "../contract/grpcTexts.ts"
 import { KvError, type KvErrorCode, type KvErrorReason } from "../contract/KvError.ts"
+import type { TokenOutage } from "../contract/tokenOutage.ts"
 import { unreachableStores } from "../contract/unreachable.ts"
 import type { Call } from "./Call.ts"
 import type { Command, RegionReply } from "./Command.ts"
@@ -34,13 +35,19 @@ export const failureOf = (
   { command, uncertain }: Call,
   because: KvErrorReason,
   what: string,
-  code?: KvErrorCode
+  code?: KvErrorCode,
+  outage?: TokenOutage
 ): KvError => {
   // An earlier attempt may have been applied, whatever the last error is.
   const reason = uncertain ? "undetermined" : because
   const advice =
     reason === "undetermined" ? `; ${command.name.startsWith("raw") ? mayStillBeApplied : mayBeApplied}` : ""
-  return new KvError({ reason, code, message: `${callText(command)}: ${what}${advice}` })
+  return new KvError({
+    reason,
+    code,
+    message: `${callText(command)}: ${what}${advice}`,
+    ...(outage && { cause: outage })
+  })
 }
 
 /** Withdraws the last attempt of a call whose time is over, and returns a text that says what the call was waiting for. */

@@ -39,6 +39,8 @@ export const backoffs = {
    * is that of `noLeader`.
    */
   storeUnreachable: schedule("storeUnreachable", 20, 200),
+  /** The program's token function has failed, or has not answered yet. */
+  token: schedule("token", 100, 2_000),
   /** The scheduler cannot be reached, has no leader, or does not have the requested object yet. */
   scheduler: schedule("scheduler", 50, 2_000),
   /**

@@ -4,12 +4,15 @@
  */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { isTokenOutage } from "../contract/tokenOutage.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { gcSafePointOf } from "../txn/history/safePoints.ts"
 import type { Registration } from "./Registration.ts"
 
 /** The longest wait for the scheduler's safe point before it is asked again. */
 const safePointMs = 5_000
+/** The pause after a failure of the token function. */
+const tokenPauseMs = 1_000
 
 interface CheckParts {
   readonly routing: Routing
@@ -45,7 +48,10 @@ export class SafePointCheck {
     return Effect.flatMap(Effect.result(gcSafePointOf(routing, routing.runner.nowMs() + safePointMs)), (answer) => {
       if (Result.isSuccess(answer)) onRead(registrations, answer.success)
       else if (answer.failure.reason === "unavailable") this.unchecked.push(...registrations)
-      else onFailure(answer.failure)
+      else if (isTokenOutage(answer.failure)) {
+        this.unchecked.push(...registrations)
+        return Effect.andThen(Effect.sleep(tokenPauseMs), this.checks)
+      } else onFailure(answer.failure)
       return this.checks
     })
   })

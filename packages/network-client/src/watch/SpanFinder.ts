@@ -4,6 +4,7 @@
  */
 import { Effect, Result } from "effect"
 import type { KvError } from "../contract/KvError.ts"
+import { isTokenOutage } from "../contract/tokenOutage.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import type { CachedRegion } from "../routing/RegionCache.ts"
 import { isKnownToHave, learnAbility, stateOfAbility } from "../servers/abilities.ts"
@@ -146,7 +147,7 @@ export class SpanFinder {
   }
 
   private onSchedulerFailure(span: Span, error: KvError): void {
-    if (error.reason === "unavailable") this.findLater(span, backoffs.scheduler)
+    if (error.reason === "unavailable" || isTokenOutage(error)) this.findLater(span, backoffs.scheduler)
     else this.parts.onFailure(error)
   }
 }

@@ -5,8 +5,11 @@
  * Either everything that a stream has sent is covered by positions that the spans still hold, or the stream is marked
  * unproven. A store cannot go back to an older copy without ending its streams. So when an unproven stream ends, its
  * changes may have been lost, and `isInDoubt` is set.
+ *
+ * A stream that ends because its token has expired was ended by a running store. The next stream to that store continues
+ * it, if the store proves the positions in the same term.
  */
-import { compareBytes, compareEnds, type metapb } from "@reefkv/wire"
+import { compareBytes, compareEnds, type metapb, type StoreId } from "@reefkv/wire"
 import type { Range } from "../contract/keys.ts"
 import type { Span } from "./ChangeOrder.ts"
 
@@ -21,6 +24,10 @@ export interface StreamHistory {
   hasServed?: boolean
   hasEnded?: boolean
   isUnproven?: boolean
+  /** Shared by the successive streams to one store, as long as only refused tokens end them. */
+  readonly chain?: { isBroken?: boolean }
+  /** Set if a refused token has ended the stream. It is `required` if a scan relies on the stream's continuation. */
+  continuation?: "awaited" | "required"
 }
 
 export interface ReadPosition {
@@ -32,13 +39,17 @@ export interface ReadPosition {
 const isSameTerm = (a: metapb.LogPosition, b: metapb.LogPosition): boolean =>
   a.regionId === b.regionId && a.term === b.term
 
+const isSameChain = (a: StreamHistory, b: StreamHistory): boolean =>
+  a === b || (a.chain !== undefined && a.chain === b.chain)
+
 export class SpanHistories {
-  /** True if a stream that had accepted a span has ended. See `CommitFeed.wasInterrupted`. */
+  /** True if a stream that had accepted a span has ended, and was not continued. See `CommitFeed.wasInterrupted`. */
   wasInterrupted = false
   /** True if an unproven stream has ended. See `CommitFeed.hasLostStore`. */
   isInDoubt = false
   /** The positions of each span, in key order. Their ranges are disjoint parts of the span. */
   private readonly positions = new WeakMap<Span, ReadonlyArray<ReadPosition>>()
+  private readonly chains = new Map<StoreId, { isBroken?: boolean }>()
 
   constructor(whole: Span, earlier: ReadonlyArray<ReadPosition>) {
     this.positions.set(whole, earlier)
@@ -53,6 +64,13 @@ export class SpanHistories {
     return this.of([span])
       .slice(0, positionsMax)
       .map(({ position }) => position)
+  }
+
+  onOpened(storeId: StoreId): StreamHistory {
+    const known = this.chains.get(storeId)
+    const chain = known === undefined || known.isBroken ? {} : known
+    this.chains.set(storeId, chain)
+    return { chain }
   }
 
   onSplit(whole: Span, left: Span, right: Span): void {
@@ -82,7 +100,8 @@ export class SpanHistories {
     for (const [i, earlier] of this.of([span]).entries()) {
       // A position in the same term from another stream proves nothing. A virtual machine that is restored together
       // with its memory continues its term, and can reach the same index again.
-      const mayBeResumed = earlier.stream !== stream && position !== undefined && isSameTerm(earlier.position, position)
+      const mayBeResumed =
+        !isSameChain(earlier.stream, stream) && position !== undefined && isSameTerm(earlier.position, position)
       if (!isKept || i >= positionsMax || mayBeResumed) this.distrust(earlier.stream)
     }
     this.onPosition(span, stream, position)
@@ -90,11 +109,33 @@ export class SpanHistories {
 
   onPosition(span: Span, stream: StreamHistory, position: metapb.LogPosition | undefined): void {
     if (position === undefined) this.distrust(stream)
+    for (const earlier of this.positions.get(span) ?? []) {
+      const { continuation } = earlier.stream
+      if (continuation === undefined) continue
+      if (position !== undefined && isSameChain(earlier.stream, stream) && isSameTerm(earlier.position, position))
+        continue
+      this.wasInterrupted = true
+      if (continuation === "required") this.isInDoubt = true
+    }
     this.positions.set(span, position === undefined ? [] : [{ range: span.range, position, stream }])
+  }
+
+  onTokenRefused(stream: StreamHistory): void {
+    if (stream.isUnproven) this.onEnded(stream)
+    else {
+      stream.hasEnded = true
+      stream.continuation = "awaited"
+    }
+  }
+
+  /** See `CommitFeed.onScanEnded`. */
+  requireContinuations(spans: ReadonlyArray<Span>): void {
+    for (const { stream } of this.of(spans)) if (stream.continuation !== undefined) stream.continuation = "required"
   }
 
   onEnded(stream: StreamHistory): void {
     stream.hasEnded = true
+    if (stream.chain !== undefined) stream.chain.isBroken = true
     if (stream.hasServed) this.wasInterrupted = true
     if (stream.isUnproven) this.isInDoubt = true
   }

@@ -5,6 +5,7 @@ import { rangeOf, sinceOf } from "../contract/arguments.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { type Range, usualKeyBytesMax } from "../contract/keys.ts"
 import type { Change, WatchOptions } from "../contract/options.ts"
+import { isTokenOutage } from "../contract/tokenOutage.ts"
 import type { TxnClientService } from "../txn/contract/TxnClient.ts"
 import type { HistoryStart } from "../txn/history/HistoryStart.ts"
 import type { ClearLocks } from "../txn/locks/clearLocks.ts"
@@ -139,7 +140,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       .pipe(
         // Retry without limit while stores are unavailable, like every other part of a watch.
         Effect.retry({
-          while: ({ reason }) => reason === "unavailable" || reason === "deadline",
+          while: (error) => error.reason === "unavailable" || error.reason === "deadline" || isTokenOutage(error),
           schedule: againLater
         }),
         Effect.flatMap((value) => (value === undefined ? tooOld : Effect.succeed(value))),

@@ -35,3 +35,18 @@ test("the end of a stream without positions raises a doubt", () => {
   histories.onEnded(stream)
   expect(histories.isInDoubt).toBe(true)
 })
+
+test.each([
+  ["kept", false],
+  ["not kept", true],
+  ["kept after a lost connection", true]
+])("the doubt after a refused token, if the positions of the same term are %s", (how, isInDoubt) => {
+  const whole = span(0, 9)
+  const histories = new SpanHistories(whole, [])
+  const stream = histories.onOpened(1)
+  histories.onAccepted(whole, stream, position(1), true)
+  histories.onTokenRefused(stream)
+  if (how.includes("lost")) histories.onEnded(histories.onOpened(1))
+  histories.onAccepted(whole, histories.onOpened(1), position(1), how !== "not kept")
+  expect(histories.isInDoubt).toBe(isInDoubt)
+})
