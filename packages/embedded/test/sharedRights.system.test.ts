@@ -86,6 +86,17 @@ describe.skipIf(process.getuid?.() !== 0).concurrent("other users (skipped witho
     expect(await own.run((self) => self.kv.getString("k"))).toBe("1")
   })
 
+  test("root that has changed only its effective user opens a store with read-only markers", async () => {
+    const directory = newDirectory(0o700)
+    await using program = startProcess()
+    await program.run(async (self, path) => (await self.open(path)).close(), directory)
+    for (const name of ["engine", "format"]) chmodSync(join(directory, "store", name), 0o400)
+    await program.run((_, id) => process.seteuid(id), service)
+    await program.open(directory)
+    await program.run((self) => self.kv.put("k", "1"))
+    expect(await program.run((self) => self.kv.getString("k"))).toBe("1")
+  })
+
   test("a user who may only read the directory gets a clear error, and cannot connect to its socket", async () => {
     const directory = newDirectory(0o755)
     await using owner = await startAs(service, [team], 0)

@@ -7,9 +7,9 @@
  * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose
  * `engine` file contains anything but the expected kind, so the mark also stops releases that predate conversions.
  */
-import { accessSync, constants, lstatSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
+import { closeSync, lstatSync, openSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
+import { codeOf, isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"
@@ -91,9 +91,12 @@ export const canLockMarker = (path: string): boolean => {
   const file = lstatSync(path, { throwIfNoEntry: false })
   if (process.platform === "win32" || file?.isFile() !== true || file.nlink !== 1) return false
   try {
-    accessSync(path, constants.W_OK)
+    // `access` would check the rights of the real user, which is still root after `process.seteuid`.
+    closeSync(openSync(path, "r+"))
     return true
-  } catch {
+  } catch (cause) {
+    // A passing lack of descriptors must not leave the marker unlocked for as long as the store is open.
+    if (["EMFILE", "ENFILE"].includes(codeOf(cause))) throw cause
     return false
   }
 }
