@@ -127,7 +127,7 @@ test.each(["sqlite", "rocksdb"])(
   async (engine) => {
     using files = scratch()
     const { source, target } = files
-    await using _ = await open(source, { engine })
+    await using _ = await open({ directory: source, engine })
     for (const name of readdirSync(source, { recursive: true })) if (name.endsWith(".lock")) rmSync(join(source, name))
     await expectRefusal(Effect.scoped(salvageToStage(source, target)), /store: another process.*stop it first/)
   }
