@@ -103,7 +103,8 @@ export const makeStorage = Effect.fnUntraced(function* (
     forkLogged
   )
   const { monotonicMs } = parts.clocks
-  const run = awaitingScanSlots(withinReplyMemory(withLocks, monotonicMs), runner.scanSlots, forkLogged, monotonicMs)
+  // The wait for memory is outermost, so that a client that does not read its replies holds no slot meanwhile.
+  const run = withinReplyMemory(awaitingScanSlots(withLocks, runner.scanSlots, forkLogged, monotonicMs), monotonicMs)
   const { cleaned, pendingCleanup } = yield* startCleaning(parts, runner, locks)
   const batched = new Map<string, RunBatched>()
   everyCommand((command, batch) => {

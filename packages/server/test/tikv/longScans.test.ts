@@ -1,5 +1,6 @@
 /** Long scans wait for a slot, as unary calls and on BatchCommands. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
+import { drainOptions } from "@reefkv/grpc/internal"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, openBatch, run } from "../support/store.ts"
@@ -41,5 +42,19 @@ test("waiting scans fill only a quarter of a stream", () =>
       const replies = ids.map((id) => batch.replies.get(id).value)
       const outcomes = replies.map(({ kvs, regionError }) => regionError?.serverIsBusy?.reason ?? kvs.length)
       expect(outcomes).toEqual([ROWS, ROWS, ROWS, "1 long scans are under way"])
+    })
+  ))
+
+test("only the scans of ReefKV's own client have a short wait", () =>
+  run(
+    Effect.gen(function* () {
+      const { channel, request, storage } = yield* setUp()
+      const started = spyOn(storage, "runBatched")
+      for (const options of [drainOptions, undefined]) {
+        const batch = yield* openBatch(channel, options)
+        batch.send([[1, { case: "rawScan", value: request }]])
+        yield* batch.take(1)
+      }
+      expect(started.mock.calls.map((args) => args.at(-1).waitMsMax)).toEqual([1_000, Number.POSITIVE_INFINITY])
     })
   ))

@@ -17,12 +17,18 @@ export const scanWaitMsMax = 10_000
 export interface ScanCaller {
   /** The number of further scans of this caller that may wait. */
   waitsLeft: number
+  /** The longest wait of each scan. */
+  readonly waitMsMax: number
   isCancelled: boolean
   /** The latches that end the waits of this caller. Most callers never wait, so the set is created on demand. */
   waits?: Set<Latch.Latch>
 }
 
-export const scanCaller = (waitsMax: number): ScanCaller => ({ waitsLeft: waitsMax, isCancelled: false })
+export const scanCaller = (waitsMax: number, waitMsMax = Number.POSITIVE_INFINITY): ScanCaller => ({
+  waitsLeft: waitsMax,
+  waitMsMax,
+  isCancelled: false
+})
 
 /** Ends the caller's waits, because its client has cancelled the call. */
 export const cancelScanWaits = (caller: ScanCaller): void => {

@@ -7,7 +7,7 @@
  */
 import { regionError } from "@reefkv/wire"
 import { noMemoryText, waitersText } from "@reefkv/wire/internal/replies"
-import type { Runner } from "./Runner.ts"
+import type { RunForCaller } from "./Runner.ts"
 
 const reasons = { late: noMemoryText, full: waitersText, closed: "the call has ended" } as const
 
@@ -17,19 +17,19 @@ const reasons = { late: noMemoryText, full: waitersText, closed: "the call has e
 const answerMsMax = 500
 
 export const withinReplyMemory =
-  (run: Runner["run"], monotonicMs: () => number): Runner["run"] =>
-  (command, request, deadlineMs, done, trace, reservation) => {
-    if (reservation === undefined) return run(command, request, deadlineMs, done, trace)
+  (run: RunForCaller, monotonicMs: () => number): RunForCaller =>
+  (command, request, deadlineMs, done, trace, reservation, caller) => {
+    if (reservation === undefined) return run(command, request, deadlineMs, done, trace, undefined, caller)
     const onReply: typeof done = (response) => {
       if (!reservation.isShort) return done(response)
       const lastMs = deadlineMs - Math.min(answerMsMax, (deadlineMs - monotonicMs()) / 4)
       reservation.wait(
         (end) => {
-          if (end === "ready") run(command, request, deadlineMs, onReply, trace, reservation)
+          if (end === "ready") run(command, request, deadlineMs, onReply, trace, reservation, caller)
           else done(command.regionError(regionError.serverIsBusy(reasons[end])))
         },
         () => deadlineMs !== 0 && monotonicMs() > lastMs
       )
     }
-    run(command, request, deadlineMs, onReply, trace, reservation)
+    run(command, request, deadlineMs, onReply, trace, reservation, caller)
   }

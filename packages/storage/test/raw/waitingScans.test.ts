@@ -1,6 +1,7 @@
 /** Long scans that find no free slot. The store has one slot, and reads two entries in each event-loop tick. */
 import { afterEach, expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
+import { ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Clock, Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { rawScan } from "../../src/index.ts"
@@ -26,14 +27,17 @@ const setUp = async () => {
     Array.from({ length: ROWS }, (_, i) => [`k${100 + i}`, "v"] as const)
   )
   const answered: Array<string> = []
-  const scan = (name: string, { caller = scanCaller(1), deadlineMs = 0, limit = 100 } = {}) =>
+  /** The scan named "late" sends the same request each time, as a retry after a wait for reply memory does. */
+  const requests = new Map<string, kvrpcpb.RawScanRequest>()
+  const scan = (name: string, { caller = scanCaller(1), deadlineMs = 0, limit = 100, reservation = undefined } = {}) =>
     new Promise<kvrpcpb.RawScanResponse>((resolve) => {
-      const request = kvrpcpb.RawScanRequest.create({ context: w.context(), limit })
+      const request = requests.get(name) ?? kvrpcpb.RawScanRequest.create({ context: w.context(), limit })
+      if (name === "late") requests.set(name, request)
       const done = (response: kvrpcpb.RawScanResponse) => {
         answered.push(name)
         resolve(response)
       }
-      w.storage.run(rawScan, request, deadlineMs, done, undefined, undefined, caller)
+      w.storage.run(rawScan, request, deadlineMs, done, undefined, reservation, caller)
     })
   /** Leaves the slot reserved for a scan whose read the router holds back. */
   const block = async () => {
@@ -82,17 +86,21 @@ test("a cancelled scan leaves the queue at once, and does not run", async () => 
 })
 
 test.each([
-  [300, 300],
-  [0, scanWaitMsMax]
-])("a scan with the deadline %i leaves the queue after %i ms", async (deadlineMs, waitMs) => {
+  ["half of the time until its deadline", { deadlineMs: 600 }, 300],
+  ["a fixed time without a deadline", {}, scanWaitMsMax],
+  ["the longest wait of its caller", { caller: scanCaller(1, 200) }, 200]
+])("a scan leaves the queue after %s", async (_, options, waitMs) => {
   const { answered, block, pass, scan, scanPastBlocker, w } = await setUp()
   const { blocker } = await block()
-  const late = scanPastBlocker("late", { deadlineMs })
+  const late = scanPastBlocker("late", options)
   await pass(waitMs - 1)
   await tick()
   expect(answered).toEqual(["first"])
   await pass(1)
   expect((await late).regionError?.serverIsBusy?.reason).toBe(BUSY)
+  scanPastBlocker("late", options)
+  await tick()
+  expect(answered).toEqual(["first", "late", "late"])
   w.router.release()
   expect((await blocker).kvs).toHaveLength(ROWS)
   expect((await scan("next")).kvs).toHaveLength(ROWS)
@@ -107,6 +115,25 @@ test("a scan is checked again after its wait, and passes on a slot that it does 
   const [, outdated] = [scan("first"), scan("outdated")]
   w.router.split(1, [bytes("k120")])
   expect((await outdated).regionError?.epochNotMatch).toBeDefined()
+})
+
+test("a woken scan holds no slot while it waits for reply memory", async () => {
+  const { answered, scan } = await setUp()
+  const memory = new ReplyMemory(1 << 20, (ms, task) => ms === 0 && queueMicrotask(task))
+  const account = memory.client("stalled", () => {}).account({ cutOff: () => {} })
+  const first = scan("first")
+  const stalled = scan("stalled", { reservation: account.reserve() })
+  scan("other")
+  // The client stops reading its replies.
+  account.hold(1 << 20)
+  await first
+  for (let i = 0; i < 10 * ROWS; i++) await tick()
+  expect(memory.stats().waiting).toBe(1)
+  expect(answered).toEqual(["first", "other"])
+  // When the client reads again, its scan waits for a slot again.
+  scan("last")
+  account.hold(-(1 << 20))
+  expect((await stalled).kvs).toHaveLength(ROWS)
 })
 
 test("the queue is bounded for each caller and for the store, and a stop answers every waiter", async () => {
