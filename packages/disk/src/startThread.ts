@@ -63,21 +63,19 @@ const isEnvReplaced = (nodeOptions: string | undefined): boolean => {
   return !isReal
 }
 
-let reported: { readonly NODE_OPTIONS?: string } | undefined
-
-/** Returns NODE_OPTIONS of the real environment, which only Node's diagnostic report shows once `process.env` is gone. */
-const realNodeOptions = (): string | undefined => {
-  if (reported === undefined) {
-    // The report would otherwise look up the name of each socket's peer.
-    const excludeNetwork: unknown = Reflect.get(process.report, "excludeNetwork")
-    Reflect.set(process.report, "excludeNetwork", true)
-    try {
-      reported = Reflect.get(process.report.getReport(), "environmentVariables") ?? {}
-    } finally {
-      Reflect.set(process.report, "excludeNetwork", excludeNetwork)
-    }
+/**
+ * Returns NODE_OPTIONS as it was at the start of the process, or undefined if it was unset or the system does not show
+ * it. Node's diagnostic report has it on every system, but blocks until all threads have left their native calls.
+ */
+const initialNodeOptions = (): string | undefined => {
+  const prefix = "NODE_OPTIONS="
+  try {
+    const variables = process.getBuiltinModule("node:fs").readFileSync("/proc/self/environ", "utf8").split("\0")
+    return variables.find((variable) => variable.startsWith(prefix))?.slice(prefix.length)
+  } catch {
+    // Only Linux has this file, and Node's permission model may deny it. The thread then runs the preloads again.
+    return undefined
   }
-  return reported?.NODE_OPTIONS
 }
 
 interface ThreadOptions extends Pick<WorkerOptions, "resourceLimits" | "workerData"> {
@@ -99,7 +97,8 @@ export const startThread = (program: URL | string, { runsApplicationCode, ...opt
   if (given === undefined && process.versions["bun"] !== undefined) return start()
   if (isEnvReplaced(given)) {
     // By default a `Worker` copies the real environment, which this object cannot change, and may not even show.
-    const nodeOptions = given ?? realNodeOptions() ?? ""
+    const nodeOptions = given ?? initialNodeOptions()
+    if (nodeOptions === undefined) return start()
     const startWith = (NODE_OPTIONS: string) => start({ env: { ...process.env, NODE_OPTIONS } })
     try {
       return startWith(withoutPreloads(nodeOptions))

@@ -27,3 +27,20 @@ test.each([
   const { exitCode, stdout } = Bun.spawnSync(["node", "main.mjs"], { cwd: root, env, stderr: "inherit" })
   expect([stdout.toString(), exitCode]).toEqual([".pnp preload .pnp thread ", 0])
 })
+
+test("a thread starts while another one is in a native call that waits for the main thread", () => {
+  const wait = "touch busy; until [ -e started ]; do sleep 0.01; done"
+  const worker = `require("node:child_process").execSync("${wait}", { timeout: 10_000 })`
+  const program = `import { existsSync, writeFileSync } from "node:fs"
+    import { setTimeout } from "node:timers/promises"
+    import { Worker } from "node:worker_threads"
+    import { startThread } from "./startThread.mjs"
+    new Worker(${JSON.stringify(worker)}, { eval: true })
+    while (!existsSync("busy")) await setTimeout(5)
+    process.env = {}
+    startThread("./thread.cjs", {})
+    writeFileSync("started", "")`
+  writeFileSync(join(root, "busy.mjs"), program)
+  const { exitCode, stdout } = Bun.spawnSync(["node", "busy.mjs"], { cwd: root, stderr: "inherit" })
+  expect([stdout.toString(), exitCode]).toEqual(["thread ", 0])
+}, 30_000)
