@@ -9,6 +9,7 @@ import {
   faultProblems,
   type Named,
   type Notice,
+  nameProblems,
   noticeProblems,
   type Problem,
   type Subject,
@@ -98,6 +99,7 @@ export class GroupHealth {
       ...view.problems(isNode),
       ...running.flatMap((id) => faultProblems(id, verdict.faultOf(id), namedOf)),
       ...running.flatMap((id) => noticeProblems(namedOf(id), reportOf(id)?.notices)),
+      ...nameProblems(running.map((id) => ({ ...namedOf(id), notices: reportOf(id)?.notices }))),
       ...unmeasuredProblems(running.filter((id) => !verdict.isMeasured(id)).map(namedOf))
     ]
   }

@@ -76,7 +76,7 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
   }
   const roster = readRoster(engine) ?? emptyRoster
   view.onRoster(roster)
-  const making = makeScheduler({ config, log, tsoWindowMsMax, isInGroup: true })
+  const making = makeScheduler({ config, log, tsoWindowMsMax, isInGroup: true, address: view.self.address })
   const scheduler = yield* Effect.provideService(making, Clock.Clock, groupClock.asClock())
   const nodes = readNodes(scheduler)
   const membership = makeMembership(member, { router, write, roster, nodes, handOver })

@@ -73,6 +73,8 @@ export interface SchedulerOptions {
    * notices of the members.
    */
   readonly isInGroup?: boolean
+  /** The address that names this scheduler in problems. Default: that of `member`. */
+  readonly address?: string
 }
 
 /**
@@ -365,12 +367,13 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
       ),
     problems: Effect.sync(() => {
       coordinator.judgeStores()
-      const machine = member.clientUrls[0]?.replace(/^\w+:\/\//, "") ?? member.name
+      const machine = options.address ?? member.clientUrls[0]?.replace(/^\w+:\/\//, "") ?? member.name
       const alone = { name: `the scheduler (${machine})`, machine, storeIds: [], notices: notices.all() }
       const view = withoutRandomness(parts.view())
       return findProblems({
         verdict: cluster.verdict,
         scheduler: options.isInGroup === true ? undefined : alone,
+        leader: alone,
         bootstrapped: cluster.bootstrapped,
         isHalfRestored: gc.isHalfRestored(),
         config,

@@ -4,7 +4,7 @@
  *
  * - The first certificate is always used, because there is no other. Its faults are only reported.
  * - A changed CA file is always used, because removing a CA revokes its certificates.
- * - The check is repeated when a file changes, and when one of the certificates becomes valid or expires.
+ * - The check is repeated when a file or a rule's result changes, and when one of the certificates becomes valid or expires.
  *
  * `current` starts the check and does not wait for it. `watchSecurity` calls `current` every second.
  */
@@ -42,10 +42,20 @@ const textsOf = (faults: ReadonlyArray<Fault>) => faults.map(({ text }) => text)
 const noticesOf = (start: string, reasons: ReadonlyArray<string>, advice: string): ReadonlyArray<Notice> =>
   reasons.length === 0 ? [] : [{ kind: "unusable-file", text: `${start}: ${[...new Set(reasons)].join("; ")}`, advice }]
 
-/** `address` is where others reach this process. */
+export interface CheckedServer {
+  /** Where others reach this process. */
+  readonly address: string
+  readonly certPath: string
+  /**
+   * True for a standalone scheduler. It has no peers, so it can work without `clientAuth`, and with a CA file that
+   * trusts only its clients. The faults that it starts with are therefore only logged.
+   */
+  readonly isAlone: boolean
+}
+
 export const makeCheckedTls = Effect.fnUntraced(function* (
   files: Tls,
-  { address, certPath }: { readonly address: string; readonly certPath: string }
+  { address, certPath, isAlone }: CheckedServer
 ): Effect.fn.Return<CheckedTls> {
   const context = yield* Effect.context<never>()
   const log = (line: Effect.Effect<void>) =>
@@ -55,6 +65,9 @@ export const makeCheckedTls = Effect.fnUntraced(function* (
   let notices: ReadonlyArray<Notice> = []
   let last: { readonly offered: Certificates; readonly times: ReadonlyArray<number>; readonly atMs: number } | undefined
   let running: Promise<void> | undefined
+  let tolerated: ReadonlyArray<Fault> | undefined
+  /** The rules that hold the offered certificate back. Their results can change while the files do not. */
+  let broken: ReadonlyArray<() => string | undefined> = []
 
   const report = (next: ReadonlyArray<Notice>) => {
     for (const { advice, text } of next) {
@@ -79,16 +92,22 @@ export const makeCheckedTls = Effect.fnUntraced(function* (
     const ofOffered = isRenewal ? await faultsOf(offered) : ofOld
     // The files may have changed during the handshakes. The next check decides then.
     if (files.current() !== offered) return
-    const reasons = [
-      ...textsOf(addedFaults(ofOld, ofOffered)),
-      ...rules.flatMap((rule) => (rule(leafOf(old)) === undefined ? (rule(leafOf(offered)) ?? []) : []))
-    ]
+    const [oldLeaf, leaf] = [leafOf(old), leafOf(offered)]
+    broken = rules.flatMap((rule) =>
+      rule(oldLeaf) === undefined && rule(leaf) !== undefined ? [() => rule(leaf)] : []
+    )
+    const reasons = [...textsOf(addedFaults(ofOld, ofOffered)), ...broken.flatMap((rule) => rule() ?? [])]
     const isRefused = reasons.length > 0
     take(isRefused ? old : offered)
     // `watchSecurity` reports an expiry. Without a CA file, this process cannot know which roots its clients trust.
     const ofUsed = (isRefused ? ofOld : ofOffered).filter(
       ({ cause }) => cause !== "end" && (cause !== "trust" || offered.ca !== undefined)
     )
+    if (tolerated === undefined) {
+      tolerated = isAlone ? ofUsed : []
+      for (const text of new Set(textsOf(tolerated))) log(Effect.logWarning(`others may refuse ${certPath}: ${text}`))
+    }
+    const untolerated = addedFaults(tolerated, ofUsed)
     report([
       ...noticesOf(
         `the new certificate in ${certPath} is not used, because peers or clients would refuse it`,
@@ -97,7 +116,7 @@ export const makeCheckedTls = Effect.fnUntraced(function* (
       ),
       ...noticesOf(
         "peers or clients with this process's CAs refuse the certificate in use",
-        textsOf(ofUsed),
+        textsOf(untolerated),
         "New connections can fail. Correct the file of security.cert-path or security.ca-path before you restart another process."
       )
     ])
@@ -110,7 +129,7 @@ export const makeCheckedTls = Effect.fnUntraced(function* (
     const atMs = Date.now()
     const before = last
     const isChecked = before?.offered === offered && before.times.every((ms) => ms <= atMs === ms <= before.atMs)
-    if (isChecked || running !== undefined) return
+    if ((isChecked && broken.every((rule) => rule() !== undefined)) || running !== undefined) return
     last = { offered, atMs, times: turningTimesOf(offered.ca, offered.cert, used.cert) }
     running = check(offered)
       .catch((error) => {

@@ -2,9 +2,9 @@
 import { X509Certificate } from "node:crypto"
 import { makeFileValue, readPem, type Tls } from "@reefkv/grpc"
 import { readTokenKeys } from "@reefkv/grpc/tokens"
-import type { Notice } from "@reefkv/scheduler/internal"
+import { type Notice, Notices, namesNotice } from "@reefkv/scheduler/internal"
 import { type AccessRules, Client, Clients } from "@reefkv/server"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, type Scope } from "effect"
 import type { CheckedTls } from "./checkedTls.ts"
 import { readRightsFile } from "./rightsFile.ts"
 import { unusableFile } from "./securityNotices.ts"
@@ -50,12 +50,18 @@ const needsOneName = (certificate: X509Certificate): string | undefined =>
 
 type Listed = ReadonlyMap<string, Client>
 
+interface OwnNames {
+  /** Adds this process's common names to the listed clients, as servers. Returns the same object until one changes. */
+  readonly addTo: (listed: Listed) => Listed
+  /** Tells the scheduler which names this process has, and which it takes for servers. */
+  readonly notice: (rules: AccessRules) => Notice
+}
+
 /**
- * Returns a function that adds this process's common name to the listed clients, as a server. The names of earlier
- * certificates stay servers, because open connections keep their certificates. The function returns the same object
- * for as long as nothing changes.
+ * The names of earlier certificates stay servers, because open connections keep their certificates. A changed rights
+ * file that lists such a name ends that.
  */
-const makeWithOwnNames = (tls: OwnTls, warn: (text: string) => void): ((listed: Listed) => Listed) => {
+const makeOwnNames = (tls: OwnTls, warn: (text: string) => void): OwnNames => {
   let seen = tls.current()
   const nameNow = () => commonNamesOf(new X509Certificate(seen.cert ?? ""))[0]
   const first = nameNow()
@@ -63,8 +69,11 @@ const makeWithOwnNames = (tls: OwnTls, warn: (text: string) => void): ((listed: 
     throw new Error("the certificate of this process has no common name, so other processes cannot identify it")
   let names = [first]
   let known: { readonly listed: Listed; readonly all: Listed } | undefined
-  return (listed) => {
+  const addTo = (listed: Listed) => {
     const now = tls.current()
+    if (known !== undefined && known.listed !== listed) {
+      names = names.filter((name, at) => at === 0 || (listed.get(name)?.level ?? "server") === "server")
+    }
     if (now !== seen) {
       seen = now
       const name = nameNow()
@@ -84,6 +93,14 @@ const makeWithOwnNames = (tls: OwnTls, warn: (text: string) => void): ((listed: 
     }
     return known.all
   }
+  const notice = ({ allowedNames, certificates }: AccessRules) => {
+    const servers = [...(certificates ?? [])].flatMap(([name, { level }]) => (level === "server" ? [name] : []))
+    return namesNotice(
+      names,
+      servers.filter((name) => allowedNames?.has(name) !== false)
+    )
+  }
+  return { addTo, notice }
 }
 
 const makeWarn = Effect.map(
@@ -95,20 +112,21 @@ const makeWarn = Effect.map(
  * Returns the access rules for a process without a rights file: only certificates with this process's common name count
  * as servers of the cluster.
  */
-export const ownNameOnly = Effect.fnUntraced(function* (tls: OwnTls): Effect.fn.Return<Clients, string> {
+export const ownNameOnly = Effect.fnUntraced(function* (tls: OwnTls): Effect.fn.Return<Clients, string, Scope.Scope> {
   const warn = yield* makeWarn
-  const withOwnNames = yield* Effect.try({ try: () => makeWithOwnNames(tls, warn), catch: messageOf })
+  const own = yield* Effect.try({ try: () => makeOwnNames(tls, warn), catch: messageOf })
   tls.addRule?.(needsOneName)
   const unlisted: Listed = new Map()
-  let rules: AccessRules = { allowedNames: undefined, certificates: withOwnNames(unlisted), tokenKeys: undefined }
+  let rules: AccessRules = { allowedNames: undefined, certificates: own.addTo(unlisted), tokenKeys: undefined }
   let lookMs = performance.now()
   const current = (): AccessRules => {
     if (performance.now() - lookMs < LOOK_AGAIN_MS) return rules
     lookMs = performance.now()
-    const certificates = withOwnNames(unlisted)
+    const certificates = own.addTo(unlisted)
     if (certificates !== rules.certificates) rules = { ...rules, certificates }
     return rules
   }
+  yield* (yield* Notices).add(() => [own.notice(current())])
   // The clock is a constant, because only tokens need the time.
   return new Clients(current, () => 0)
 })
@@ -152,10 +170,8 @@ export const makeClients = Effect.fnUntraced(function* ({
       unusable: `the changed ${what} cannot be used, so the previous ones remain in effect`
     })
   const rights = yield* valueOf("rights of clients", rightsPath, (path) => readRightsFile(path, warn))
-  const withOwnNames =
-    rightsPath === undefined
-      ? undefined
-      : yield* Effect.try({ try: () => makeWithOwnNames(tls, warn), catch: messageOf })
+  const own =
+    rightsPath === undefined ? undefined : yield* Effect.try({ try: () => makeOwnNames(tls, warn), catch: messageOf })
   const keys = yield* valueOf("keys of tokens", tokenKeyPath, (path) => {
     const found = tokenKeysIn(path)
     if (found?.length === 0) warn(noTokens.text)
@@ -163,7 +179,7 @@ export const makeClients = Effect.fnUntraced(function* ({
   })
   const rulesNow = (): AccessRules => {
     const listed = rights.current()
-    return { allowedNames, certificates: listed && withOwnNames?.(listed), tokenKeys: keys.current() }
+    return { allowedNames, certificates: listed && own?.addTo(listed), tokenKeys: keys.current() }
   }
   let known = rulesNow()
   let lookMs = nowMs()
@@ -175,10 +191,18 @@ export const makeClients = Effect.fnUntraced(function* ({
     if (next.certificates !== known.certificates || next.tokenKeys !== known.tokenKeys) known = next
     return known
   }
+  // The holder of a client's certificate would become a server, even after the mistake is corrected.
+  tls.addRule?.((certificate) => {
+    const [name = ""] = commonNamesOf(certificate)
+    return (known.certificates?.get(name)?.level ?? "server") === "server"
+      ? undefined
+      : `the rights file lists its common name ${JSON.stringify(name)} without \`server = true\``
+  })
   const notices = (): ReadonlyArray<Notice> => {
     // Call `current` before collecting the files' problems, because it reloads the files that have changed.
     const ofTokens = current().tokenKeys?.length === 0 ? [noTokens] : []
-    return [...[rights, keys].flatMap((file) => file.problems?.() ?? []).map(unusableFile), ...ofTokens]
+    const ofFiles = [rights, keys].flatMap((file) => file.problems?.() ?? []).map(unusableFile)
+    return [...ofFiles, ...ofTokens, ...(own === undefined ? [] : [own.notice(known)])]
   }
   return { clients: new Clients(current, nowMs), notices }
 })

@@ -6,6 +6,7 @@ import { PortAccess } from "@reefkv/server"
 import { shownPath } from "@reefkv/wire/internal"
 import { Console, Effect, Layer } from "effect"
 import { isLoopback } from "../settings/address.ts"
+import type { CheckedServer } from "./checkedTls.ts"
 import { makeClients } from "./rights.ts"
 import { type WatchedSecurity, watchSecurity } from "./securityNotices.ts"
 
@@ -17,10 +18,10 @@ const given = (path: string): string | undefined => (path === "" ? undefined : e
 /** The certificates of the servers that run in this process, with the key of their files. */
 const running = new Map<Tls, string>()
 
-const serverTls = Effect.fnUntraced(function* (loaded: Tls, filesKey: string, address: string, certPath: string) {
+const serverTls = Effect.fnUntraced(function* (loaded: Tls, filesKey: string, server: CheckedServer) {
   // Load the checks lazily, because only servers with TLS need them.
   const { makeCheckedTls } = yield* Effect.promise(() => import("./checkedTls.ts"))
-  const tls = yield* makeCheckedTls(loaded, { address, certPath: shownPath(certPath) })
+  const tls = yield* makeCheckedTls(loaded, server)
   running.set(tls, filesKey)
   yield* Effect.addFinalizer(() => Effect.sync(() => running.delete(tls)))
   return tls
@@ -35,7 +36,11 @@ const followingServer = (loaded: Tls, filesKey: string): Tls => ({
  * Makes the layer for TLS and access control. A server passes `address`, at which others reach it. Problems with its
  * security files are then reported in the status and the log.
  */
-export const securityLayer = (values: SecurityValues, address?: string): Layer.Layer<never, ConfigProblems> =>
+export const securityLayer = (
+  values: SecurityValues,
+  address?: string,
+  { isAlone = false } = {}
+): Layer.Layer<never, ConfigProblems> =>
   Layer.unwrap(
     Effect.gen(function* () {
       const { caPath, certAllowedCn, certPath, keyPath, rightsPath, tokenKeyPath } = values
@@ -58,7 +63,10 @@ export const securityLayer = (values: SecurityValues, address?: string): Layer.L
         Effect.mapError(({ message }) => problem(`security: ${message}`))
       )
       const filesKey = JSON.stringify(files)
-      const checked = address === undefined ? undefined : yield* serverTls(loaded, filesKey, address, certPath)
+      const checked =
+        address === undefined
+          ? undefined
+          : yield* serverTls(loaded, filesKey, { address, certPath: shownPath(certPath), isAlone })
       const tls = checked ?? followingServer(loaded, filesKey)
       const security = Layer.succeed(Security, { tls })
       const watching = (ofRights: WatchedSecurity["ofRights"]) =>

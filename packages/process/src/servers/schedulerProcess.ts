@@ -28,8 +28,8 @@ export type SchedulerValues = Values<typeof schedulerKeys>
 const schedulerCacheBytes = 8 * 1024 ** 2
 
 /** The services that a scheduler needs from its process, whether it runs alone or in a group. */
-const servicesOf = ({ security, server }: SchedulerValues) =>
-  Layer.merge(layerMachineTime, securityLayer(security, server.advertiseAddr || server.addr)).pipe(
+const servicesOf = ({ security, server }: SchedulerValues, isAlone = false) =>
+  Layer.merge(layerMachineTime, securityLayer(security, server.advertiseAddr || server.addr, { isAlone })).pipe(
     Layer.provideMerge(layerNotices())
   )
 
@@ -68,7 +68,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
         },
         engine,
         files
-      ).pipe(Layer.provide([servicesOf(values), gate]))
+      ).pipe(Layer.provide([servicesOf(values, true), gate]))
     })
   )
 

@@ -8,6 +8,7 @@ import { decodeConfig, storeKeys } from "@reefkv/config"
 import { Security } from "@reefkv/grpc"
 import { awaitCondition } from "@reefkv/process/testing"
 import { layerNotices, Notices } from "@reefkv/scheduler/internal"
+import { nameProblems } from "@reefkv/scheduler/internal/health"
 import { PortAccess } from "@reefkv/server"
 import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
 import { ownNameOnly } from "../../src/security/rights.ts"
@@ -65,7 +66,7 @@ const good = leaf()
 const serverOnly = () => leaf({ more: usage("serverAuth") })
 
 /** Starts the security of a server. `install` swaps a link to a folder with all files, as Kubernetes does. */
-const start = async ({ address = "127.0.0.1:1", ca = root.cert, first = good, flags = {} } = {}) => {
+const start = async ({ address = "127.0.0.1:1", ca = root.cert, first = good, flags = {}, isAlone = false } = {}) => {
   const home = mkdtempSync(join(folder, "server-"))
   let files = {}
   let version = 0
@@ -84,7 +85,7 @@ const start = async ({ address = "127.0.0.1:1", ca = root.cert, first = good, fl
   const log = []
   const logger = Logger.layer([Logger.make(({ logLevel, message }) => log.push(`${logLevel} ${message}`))])
   const build = (layer) => Effect.runPromise(Layer.buildWithScope(Layer.provide(layer, logger), scope))
-  const context = await build(Layer.provideMerge(securityLayer(security, address), layerNotices()))
+  const context = await build(Layer.provideMerge(securityLayer(security, address, { isAlone }), layerNotices()))
   const { tls } = Context.get(context, Security)
   const ofRequests = Context.get(await build(securityLayer(security)), Security).tls
   await tls.checked()
@@ -221,3 +222,69 @@ test("a new common name is a server, and so is the old one for its open connecti
   expect([...areServers("server"), ...areServers("shop")]).toEqual([true, true, false, false])
   expect(server.log.join()).toContain('Warn the certificate has the new common name "db,1"')
 }, 30_000)
+
+const withRights = (name: string, text: string) => start({ flags: { "security.rights-path": written(name, text) } })
+const levelOf = ({ context }, certificateName: string) =>
+  Context.get(context, PortAccess).clients.of({ certificateName, metadata: () => undefined }).level
+const until = (what: string, isMet: () => boolean) => awaitCondition(what, async () => isMet() || undefined)
+
+test("a new common name is a problem until each other server has it or lists it", async () => {
+  const servers = [await withRights("a.toml", ""), await withRights("b.toml", ""), await withRights("c.toml", "")]
+  const shown = () =>
+    nameProblems(
+      servers.map(({ context }, at) => ({
+        name: "",
+        machine: `m${at}`,
+        storeIds: [],
+        notices: Context.get(context, Notices).all()
+      }))
+    ).map(({ advice, text }) => `${text}. ${advice}`)
+  expect(shown()).toEqual([])
+  const renamed = leaf({ subject: "/CN=db" })
+  await servers[0].install(renamed)
+  await until("the problem", () => shown().length > 0)
+  expect(shown()).toEqual([expect.stringMatching(/^m0: .* new common name "db". Give m1 and m2 /)])
+  await servers[1].install(renamed)
+  await until("two problems", () => shown().filter((text) => text.includes("Give m2 ")).length === 2)
+  written("c.toml", "[db]\nserver = true\n")
+  await until("no problem", () => shown().length === 0)
+}, 30_000)
+
+test("a renewal with a client's name waits until the rights file makes that name a server", async () => {
+  const server = await withRights("client.toml", "[shop]\nread = ['..']")
+  const renamed = leaf({ subject: "/CN=shop" })
+  await server.install(renamed)
+  expect(server.uses(good)).toBe(true)
+  expect(server.notices().join()).toContain('lists its common name "shop" without `server = true`')
+  written("client.toml", "[shop]\nserver = true\n")
+  await until("the renewal", () => server.uses(renamed) && server.notices().length === 0)
+}, 30_000)
+
+test("the old common name stops being a server when the rights file lists it as a client", async () => {
+  const server = await withRights("old.toml", "")
+  await server.install(leaf({ subject: "/CN=db" }))
+  await until("the new name", () => levelOf(server, "db") === "server")
+  written("old.toml", "[shop]\nadmin = true\n")
+  await until("the new client", () => levelOf(server, "shop") === "admin")
+  expect(levelOf(server, "server")).toBe("server")
+  written("old.toml", "[server]\n[db]\n")
+  await until("the end of the old name", () => levelOf(server, "server") !== "server")
+  expect(levelOf(server, "db")).toBe("server")
+}, 30_000)
+
+test.each([
+  ["only serverAuth", serverOnly],
+  ["a CA that only the others trust", () => leaf({ by: nextRoot })]
+])("a standalone scheduler that starts with %s only logs that, also after a renewal", async (_, make) => {
+  const [first, renewed] = [make(), make()]
+  const server = await start({ first, isAlone: true })
+  expect([server.notices(), server.log]).toEqual([[], [expect.stringMatching(/^Warn others may refuse/)]])
+  await server.install(renewed)
+  expect([server.uses(renewed), server.notices()]).toEqual([true, []])
+})
+
+test("a standalone scheduler reports the removal of its CA", async () => {
+  const server = await start({ isAlone: true })
+  await server.install({ ca: nextRoot.cert })
+  expect(server.notices().join()).toMatch(/no chain/)
+})

@@ -15,7 +15,8 @@ export const noticeKinds = [
 ] as const
 
 export interface Notice {
-  readonly kind: (typeof noticeKinds)[number]
+  /** `server-names` is not shown, but compared between the processes (problems/nameProblems.ts). */
+  readonly kind: (typeof noticeKinds)[number] | "server-names"
   /**
    * What is wrong, without the machine's name. The store and the scheduler of a node share one line in the status if
    * their texts are equal.

@@ -42,6 +42,8 @@ export interface ClusterNow {
    * members itself.
    */
   readonly scheduler?: (Named & { readonly notices: ReadonlyArray<Notice> }) | undefined
+  /** This scheduler, also in a group. Its common names are compared with those of the stores. */
+  readonly leader?: ClusterNow["scheduler"]
 }
 
 export interface Survey extends Pick<ClusterNow, "config" | "livenessOf" | "nowMs"> {

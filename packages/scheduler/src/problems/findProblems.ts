@@ -41,7 +41,7 @@ export const findProblems = (now: ClusterNow): ReadonlyArray<Problem> => {
     ...findFullDisks(members, space),
     ...findSilentStores(survey),
     ...findUnknownStores(survey),
-    ...(verdict === undefined ? [] : findStoreFaults(members, verdict, scheduler)),
+    ...(verdict === undefined ? [] : findStoreFaults(members, verdict, scheduler, now.leader)),
     ...(scheduler === undefined ? [] : noticeProblems(scheduler, scheduler.notices)),
     ...findDamagedReplicas(survey),
     ...findSharedAddresses(survey),

@@ -4,6 +4,7 @@ import type { Problem } from "../contract/Problem.ts"
 import type { Verdict } from "../health/Verdict.ts"
 import { gapText, notableGapMs } from "../time/gap.ts"
 import { faultProblems, type Named, noticeProblems, problemOf, unmeasuredProblems } from "./faultProblems.ts"
+import { type NamedNotices, nameProblems } from "./nameProblems.ts"
 
 export const machineOf = ({ meta }: StoreInfo): string => meta.nodeAddress || meta.address
 
@@ -20,7 +21,8 @@ const named = (store: StoreInfo): Named => ({
 export const findStoreFaults = (
   stores: ReadonlyArray<StoreInfo>,
   verdict: Verdict,
-  scheduler: Named | undefined
+  scheduler: Named | undefined,
+  leader?: NamedNotices
 ): ReadonlyArray<Problem> => {
   const namedOf = (id: number): Named => {
     const store = stores.find(({ meta }) => meta.id === id)
@@ -43,6 +45,10 @@ export const findStoreFaults = (
     }),
     ...findWrongClocks(running, scheduler),
     ...running.flatMap((store) => noticeProblems(named(store), noticesOf(store))),
+    ...nameProblems([
+      ...running.map((store) => ({ ...named(store), notices: noticesOf(store) })),
+      ...(leader ? [leader] : [])
+    ]),
     ...unmeasuredProblems(running.filter((store) => !isMeasured(store)).map(named))
   ]
 }

@@ -4,6 +4,7 @@ import { judge, ownFaults } from "../../src/health/judge.ts"
 import { Verdict } from "../../src/health/Verdict.ts"
 import { findProblems } from "../../src/problems/findProblems.ts"
 import { foldProblems, unfoldProblems } from "../../src/problems/foldProblems.ts"
+import { namesNotice } from "../../src/problems/nameProblems.ts"
 import { findStoreFaults } from "../../src/problems/storeFaults.ts"
 import { DecisionWorld } from "../decisions.ts"
 
@@ -276,6 +277,17 @@ describe("the lines of the status", () => {
       advice: ""
     }))
     expect(linesOf([{ notices }])).toEqual(["m1:20160: a file is broken"])
+  })
+
+  test("a new common name is shown only if a store that accepts the old name refuses it", () => {
+    const store = (own, accepted = own) => ({ notices: [namesNotice(own, accepted)] })
+    const renamed = store(["db", "server"])
+    expect(linesOf([renamed, store(["server"])])).toEqual([
+      'm1:20160: other servers refuse new connections with its new common name "db"'
+    ])
+    const ofEarlierRelease = { notices: [] }
+    const others = [store(["db"]), store(["other"]), store(["server"], ["server", "db"]), ofEarlierRelease]
+    for (const other of [renamed, ...others]) expect(linesOf([renamed, other])).toEqual([])
   })
 
   test("the problems of a dead node share one line, and another machine gets a separate line", () => {
