@@ -14,8 +14,8 @@ for (const name of ["preload", ".pnp", "thread"])
 test.each([
   "process.env",
   "{ ...process.env }",
-  "{ MODE: 'test' }",
-  "Object.freeze({})",
+  // Only Linux can still read the original `NODE_OPTIONS`.
+  ...(process.platform === "linux" ? ["{ MODE: 'test' }", "Object.freeze({})"] : []),
   "new Proxy({ ...process.env }, { set: (env, name, value) => Reflect.set(env, name, String(value)) })"
 ])("a thread preloads only Plug'n'Play after process.env = %s", (replacement) => {
   const program = `process.env = ${replacement}

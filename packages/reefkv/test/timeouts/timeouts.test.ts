@@ -46,6 +46,9 @@ test.each(cases)(
     if (setting.silent === "all") expect(ends.filter(({ reason }) => reason).length).toBeGreaterThan(ends.length - 10)
     const reasons = [undefined, "deadline", "unavailable", "undetermined"]
     expect(ends.filter(({ reason }) => !reasons.includes(reason))).toEqual([])
+    // A scheduler that has merely not answered within a short timeout is not known to be unavailable.
+    if (setting.silent === "scheduler" && setting.isWarm && setting.timeoutMs === 500)
+      expect(ends.find(({ name }) => name === "tx.timestamp").reason).toBe("deadline")
   },
   120_000
 )
