@@ -165,6 +165,9 @@ class UniqueCheck {
     // Two writers of a value conflict at this key, even if they use different indexes, or one of them uses none.
     for (const { values } of claims) for (const value of values) txn.delete(join(sharedKey, value))
     if (!this.needsAllRows && (await this.checkIrregular(claims, kept))) return
+    // Later writes may rely on the shared scan, so it must get these rows even if this write does not use it.
+    if (this.needsAllRows && kept.length > 0 && this.shape.shapes.irregular?.hasScan(definition))
+      await this.checkIrregular([], kept)
     // Write a shared key, so that two transactions that both scan all rows conflict. Neither scan would see the other
     // transaction's new rows.
     txn.delete(sharedKey)

@@ -553,6 +553,16 @@ describe("a unique field that a pending migration does not list", () => {
     expect(await reasonOf(db.in(newer).insert(-1, { team: 1, a: "v7" }))).toBe("done")
   })
 
+  test("is checked against an irregular row whose update has read all rows for another field", async () => {
+    const unique = [["team", "a"]]
+    const migrations = [{ up: (row) => ({ ...row, a: row.a.toLowerCase() }), down: (row) => row }]
+    const newer = db.in(rows({ unique: [...unique, "code"], migrations }))
+    await db.in(rows({ unique })).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
+    await newer.insert(-2, { team: 9, a: "x" })
+    await newer.patch(7, { team: 2, code: "c" })
+    expect(await reasonOf(newer.insert(-1, { team: 2, a: "v7" }))).toBe("taken")
+  })
+
   test("is folded in a large collection", async () => {
     await fill(300)
     expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
