@@ -50,6 +50,8 @@ const needsOneName = (certificate: X509Certificate): string | undefined =>
 
 type Listed = ReadonlyMap<string, Client>
 
+const isClient = (listed: Listed, name: string): boolean => (listed.get(name)?.level ?? "server") !== "server"
+
 interface OwnNames {
   /** Adds this process's common names to the listed clients, as servers. Returns the same object until one changes. */
   readonly addTo: (listed: Listed) => Listed
@@ -69,10 +71,14 @@ const makeOwnNames = (tls: OwnTls, warn: (text: string) => void): OwnNames => {
     throw new Error("the certificate of this process has no common name, so other processes cannot identify it")
   let names = [first]
   let known: { readonly listed: Listed; readonly all: Listed } | undefined
+  /** True if a change of the rights file has made the current name a client. It then ends with its certificate. */
+  let isRetired = false
   const addTo = (listed: Listed) => {
     const now = tls.current()
     if (known !== undefined && known.listed !== listed) {
-      names = names.filter((name, at) => at === 0 || (listed.get(name)?.level ?? "server") === "server")
+      const [name = first, ...earlier] = names
+      isRetired = isClient(listed, name) && (isRetired || !isClient(known.listed, name))
+      names = [name, ...earlier.filter((one) => !isClient(listed, one))]
     }
     if (now !== seen) {
       seen = now
@@ -83,7 +89,8 @@ const makeOwnNames = (tls: OwnTls, warn: (text: string) => void): OwnNames => {
             `the certificate has the new common name ${JSON.stringify(name)}, which other servers refuse until they have it too: replace their certificates before you restart a process`
           )
         }
-        names = [...new Set([name, ...names])].slice(0, OWN_NAMES_MAX)
+        names = [...new Set([name, ...names.slice(isRetired ? 1 : 0)])].slice(0, OWN_NAMES_MAX)
+        isRetired = false
         known = undefined
       }
     }

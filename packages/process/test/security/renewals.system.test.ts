@@ -288,3 +288,23 @@ test("a standalone scheduler reports the removal of its CA", async () => {
   await server.install({ ca: nextRoot.cert })
   expect(server.notices().join()).toMatch(/no chain/)
 })
+
+test.each([
+  ["has made it a client before the renewal", "", false],
+  ["has always had a client's section for it", "[server]\n", true]
+])(
+  "the old common name if the rights file %s",
+  async (_, before, staysServer) => {
+    const file = `retired-${staysServer}.toml`
+    const server = await withRights(file, before)
+    written(file, "[server]\n[db]\nserver = true\n")
+    await until("the new name", () => levelOf(server, "db") === "server")
+    expect(levelOf(server, "server")).toBe("server")
+    await server.install(leaf({ subject: "/CN=db" }))
+    const notices = Context.get(server.context, Notices)
+    const isRenamed = ({ kind, text }) => kind === "server-names" && text.startsWith("db")
+    await until("the renewal", () => notices.all().some(isRenamed))
+    expect(levelOf(server, "server") === "server").toBe(staysServer)
+  },
+  30_000
+)
