@@ -136,7 +136,16 @@ const expiredRows: Accepted = {
     step.stored.some((line) => /^\["", 2, .* = deleted$/.test(line) && !previousStep.stored.includes(line))
 }
 
-const schemaChanges = [lockOutStep, expiredRows]
+const unlistedField: Accepted = {
+  reason: "A write reports a unique field that a pending migration does not list, because its check reads more rows.",
+  example: "deploys/zod3/2",
+  covers: (difference) =>
+    isNewEvent(difference, "index-unused") &&
+    difference.step.startsWith("newer: ") &&
+    difference.traits.some((trait) => /rename|migration|computed value/.test(trait))
+}
+
+const schemaChanges = [lockOutStep, expiredRows, unlistedField]
 
 const from09: ReadonlyArray<Accepted> = [
   lateWrite,
