@@ -9,14 +9,16 @@ const refuseSimulation = (): void => {
   throw errorIn("sql", "SQL cannot be used in simulate, because its thread does not run on simulated time", "refused")
 }
 
+/** Two copies cannot share a SQL copy: each has its own Effect runtime, and its own context of the running transaction. */
+const oneCopyAdvice =
+  'A bundler can make several copies. In Next.js, add serverExternalPackages: ["reefkv"] to next.config.ts. Otherwise keep reefkv out of your bundle, and check with "npm ls reefkv" that it is installed only once'
+
 export const findHost = (db: Database): Host => {
   refuseSimulation()
   const host = hostOf.get(db?.raw)
   if (host !== undefined) return host
-  throw errorIn(
-    "openSql",
-    "the first argument must be a database, from an awaited open or connect of the same copy of reefkv"
-  )
+  const problem = "the first argument must be a database, from an awaited open or connect of the same copy of reefkv"
+  throw errorIn("openSql", typeof db?.transaction === "function" ? `${problem}. ${oneCopyAdvice}` : problem)
 }
 
 /**

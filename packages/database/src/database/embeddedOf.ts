@@ -12,7 +12,15 @@ export interface Embedded {
 }
 
 /**
+ * The map is kept on the global object, because a bundler can give an adapter its own copy of this module. Increase the
+ * number whenever `Embedded` changes.
+ */
+const key = Symbol.for("reefkv/embedded/1")
+const holder: typeof globalThis & { [key]?: WeakMap<ByteStore, Embedded> } = globalThis
+holder[key] ??= new WeakMap()
+
+/**
  * Maps `db.raw` to the database's internals. The key is `db.raw` and not `db`, so that the lookup also works for a
  * proxy of the database.
  */
-export const embeddedOf = new WeakMap<ByteStore, Embedded>()
+export const embeddedOf: WeakMap<ByteStore, Embedded> = holder[key]
