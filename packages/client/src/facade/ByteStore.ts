@@ -86,7 +86,10 @@ export interface CommitLimit {
   renew(): Promise<bigint>
 }
 
-/** A running transaction. Its reads see its own writes. All methods fail after the transaction has ended. */
+/**
+ * A running transaction on raw bytes, from `db.raw.transaction`. The `tx` of `db.transaction` is a `DatabaseTransaction`
+ * instead. Reads see the transaction's own writes. All methods fail after the transaction has ended.
+ */
 export interface KvTransaction extends KvSnapshot {
   /** The isolation with which the transaction runs. */
   readonly isolation?: Isolation
