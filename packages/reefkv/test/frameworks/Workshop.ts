@@ -2,7 +2,7 @@
  * A folder with the frameworks of `package.json` and the package, in which applications are built one after another. They share
  * one installation, because it has 40,000 files.
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { freeAddresses, type RealProcess, spawnProcess } from "@reefkv/process/testing"
@@ -23,6 +23,8 @@ export interface Server {
 
 /** No framework reports its use or asks for updates. For Next.js the latter is a setting: see `nextConfig`. */
 const offline = {
+  ASTRO_DISABLE_UPDATE_CHECK: "true",
+  ASTRO_TELEMETRY_DISABLED: "1",
   DO_NOT_TRACK: "1",
   NEXT_TELEMETRY_DISABLED: "1",
   NO_UPDATE_NOTIFIER: "1",
@@ -44,10 +46,10 @@ export class Workshop {
   private readonly node = join(this.root, "bin/node")
   private readonly processes: Array<RealProcess> = []
 
-  /** `install` gives the arguments of `bun add`. It gets a folder for the package. */
-  constructor(install = (folder: string) => [writeTarball(folder)]) {
+  /** `install` gives the arguments of `bun add`. It gets a folder for the package. `pins` has the lock file. */
+  constructor(install = (folder: string) => [writeTarball(folder)], pins = import.meta.dir) {
     try {
-      for (const name of ["package.json", "bun.lock"]) cpSync(join(import.meta.dir, name), join(this.folder, name))
+      for (const name of ["package.json", "bun.lock"]) cpSync(join(pins, name), join(this.folder, name))
       run([process.execPath, "install", "--frozen-lockfile"], this.folder)
       run([process.execPath, "add", ...install(this.root)], this.folder)
       mkdirSync(dirname(this.node))
@@ -74,6 +76,10 @@ export class Workshop {
     }
   }
 
+  read(path: string): string {
+    return readFileSync(join(this.folder, path), "utf8")
+  }
+
   has(path: string): boolean {
     return existsSync(join(this.folder, path))
   }
@@ -93,7 +99,8 @@ export class Workshop {
       main: this.node,
       args,
       cwd: this.folder,
-      env: { ...offline, NO_COLOR: "1", PATH, ...env }
+      // Generators remember their answers in the user's settings.
+      env: { ...offline, NO_COLOR: "1", PATH, XDG_CONFIG_HOME: join(this.root, "settings"), ...env }
     })
     this.processes.push(child)
     return child
@@ -112,7 +119,7 @@ export class Workshop {
     const [HOST = "", PORT = ""] = address.split(":")
     const host = args[0] === next ? ["--hostname", HOST] : args[1] === "dev" ? ["--host", HOST, "--port", PORT] : []
     const child = this.spawn([...args, ...host], { HOST, HOSTNAME: HOST, PORT, ...env })
-    await child.waitForLine(/ready in|listening on/i)
+    await child.waitForLine(/ready in|listening on|\[react-router-serve\]|Local:? +http/i)
     return { process: child, address }
   }
 

@@ -1,10 +1,11 @@
-/** The recipes of docs/guide/frameworks.md with the other bundler, in development, and installed from git. */
+/** The recipes of release 0.12 with the other bundler, in development, and installed from git. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import { writeRepository } from "../installable.ts"
-import { allParts, makeMailServer, nextFiles, nuxtFiles, svelteKitFiles, works } from "./recipes.ts"
+import { allParts, makeMailServer } from "./checks.ts"
+import { nextFiles, nuxtFiles, svelteKitFiles, works } from "./recipes.ts"
 import { buildTimeoutMs, call, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
 const slow = (name: string, body: () => Promise<void>) => test(name, body, buildTimeoutMs)

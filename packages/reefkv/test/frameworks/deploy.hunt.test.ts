@@ -10,8 +10,9 @@ import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
+import { newDirectory } from "./checks.ts"
 import { ask, checkUser, type Instance, Load, limit, windowMs } from "./Load.ts"
-import { filesOf, newDirectory } from "./recipes.ts"
+import { filesOf } from "./recipes.ts"
 import { buildTimeoutMs, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
 /** A phase lasts until both have happened. */
@@ -19,7 +20,7 @@ const phase = { requests: 300, occurrences: 3 }
 
 const source = (name: string): string => readFileSync(join(import.meta.dir, "deployed", name), "utf8")
 
-/** The application starts and stops as the guide says. */
+/** The application starts and stops as the guide of release 0.12 says. */
 const application = (version: number): Files => ({
   ...nextConfig({ output: "standalone" }),
   "instrumentation.ts": filesOf("Next.js")["instrumentation.ts"],

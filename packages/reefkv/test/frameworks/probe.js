@@ -7,7 +7,36 @@ import { advanceClock } from "reefkv/testing"
 import driver from "reefkv/unstorage"
 import { database } from "./database"
 
+/** The signals of the watches that have started since the question `observe`. */
+const watchSignals = () => {
+  globalThis.watchSignals ??= []
+  return globalThis.watchSignals
+}
+
 const answers = {
+  observe: async () => {
+    const db = await database()
+    const tableOf = db.in.bind(db)
+    db.in = (definition) => {
+      const table = tableOf(definition)
+      const watch = (options) => {
+        watchSignals().push(options.signal)
+        return table.watch(options)
+      }
+      const member = (name) => (typeof table[name] === "function" ? table[name].bind(table) : table[name])
+      return new Proxy({}, { get: (_, name) => (name === "watch" ? watch : member(name)) })
+    }
+    return "observing"
+  },
+
+  watches: () => watchSignals().filter(({ aborted }) => !aborted).length,
+
+  /** Each SQL copy has a thread. */
+  resources: () => ({
+    listeners: process.listenerCount("SIGTERM") + process.listenerCount("SIGINT"),
+    threads: process.report.getReport().workers.length
+  }),
+
   entries: () => [keyvStore, serveKvConnect, advanceClock, driver].map((one) => typeof one).join(" "),
 
   /** The messages that no consumer has finished. */

@@ -1,4 +1,4 @@
-/** Builds and runs the recipes of docs/guide/frameworks.md. Other ways to build them are in builds.hunt.test.ts. */
+/** Builds and runs the recipes of release 0.12. Other ways to build them are in builds.hunt.test.ts. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"

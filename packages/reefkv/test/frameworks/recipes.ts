@@ -1,16 +1,19 @@
-/** The applications of docs/guide/frameworks.md, and what each of them must do. */
+/**
+ * The applications of docs/guide/frameworks.md in release 0.12, and what each of them must do. Programs that were
+ * written from that page must keep working. Today's page is tested with application.ts.
+ */
 import { expect } from "bun:test"
-import { mkdtempSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { Reader } from "../guide/Reader.ts"
+import { awaitCondition } from "@reefkv/process/testing"
+import { commits } from "../../../../scripts/released/releases.ts"
+import { run } from "../installable.ts"
+import { accepts, allParts, ask, expectClosed, makeMailServer, newDirectory, partsOf, probeRoute } from "./checks.ts"
+import { filesIn } from "./guide.ts"
 import { call, type Files, type Server, type Workshop } from "./Workshop.ts"
 
-const guide = new Reader("frameworks.md")
-
-/** The first line of a block names its file. */
 export const filesOf = (chapter: string): Files =>
-  Object.fromEntries(guide.blocks(chapter).map(({ text }) => [/^\/\/ (\S+)\n/.exec(text)?.[1], text]))
+  filesIn(run(["git", "show", `${commits.get("0.12")}:docs/guide/frameworks.md`], import.meta.dir), chapter)
 
 /** The files of a chapter, the shared module at `database`, and beside it `mail.ts` and `probe.js`. */
 const recipe = (chapter: string, database: string): Files => ({
@@ -20,10 +23,6 @@ const recipe = (chapter: string, database: string): Files => ({
     'export const sendMail = (email: string) => fetch(process.env.MAIL_URL ?? "", { method: "POST", body: email })',
   [join(dirname(database), "probe.js")]: readFileSync(join(import.meta.dir, "probe.js"), "utf8")
 })
-
-const probeRoute = (folder: string): string => `
-  import { probe } from "${folder}/probe.js"
-  export const POST = async (event) => Response.json(await probe(await (event.request ?? event).json()))`
 
 export const nextFiles: Files = {
   ...recipe("Next.js", "lib/database.ts"),
@@ -48,36 +47,6 @@ export const svelteKitFiles: Files = {
   "src/app.html": "<html><head>%sveltekit.head%</head><body><div>%sveltekit.body%</div></body></html>",
   "src/routes/api/early/+server.js": 'export const prerender = true\nexport const GET = () => new Response("early")',
   "src/routes/api/probe/+server.js": probeRoute("../../../lib/server")
-}
-
-/** Receives the mails of an application. It does not answer the one to `slow@x.org` until `release`. */
-export const makeMailServer = () => {
-  const received: Array<string> = []
-  const released = Promise.withResolvers<void>()
-  const server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0,
-    idleTimeout: 0,
-    fetch: async (request) => {
-      const email = await request.text()
-      received.push(email)
-      if (email === "slow@x.org") await released.promise
-      return new Response()
-    }
-  })
-  return { received, url: server.url.href, release: released.resolve, [Symbol.dispose]: () => void server.stop(true) }
-}
-
-const accepts = ({ address }: Server): Promise<boolean> =>
-  fetch(`http://${address}/api/users?email=none`, { keepalive: false }).then(
-    () => true,
-    () => false
-  )
-
-const expectClosed = async ({ process: child }: Server): Promise<void> => {
-  const { lines, signal, stderr } = await child.awaitEnd()
-  expect({ signal, stderr }).toEqual({ signal: undefined, stderr: "" })
-  expect(lines).toContain("the database is closed")
 }
 
 /**
@@ -109,31 +78,6 @@ export const livesThroughRestart = async (
   second.process.signal("SIGTERM")
   await expectClosed(second)
   expect(mail.received).toEqual(["ada@x.org", "slow@x.org"])
-}
-
-export const newDirectory = (workshop: Workshop): string => join(mkdtempSync(join(workshop.root, "data-")), "app.db")
-
-/** `question`: a function of probe.js. */
-export const ask = async (workshop: Workshop, server: Server, question: string) => {
-  const request = { question, directory: newDirectory(workshop), host: freeAddresses(1)[0] }
-  return (await call(server, "/api/probe", request)).answer
-}
-
-/** A store also works without the library for locks and without its thread, so only this shows that a build has lost them. */
-export const partsOf = async (workshop: Workshop, server: Server) => ({
-  entries: await ask(workshop, server, "entries"),
-  hasLocks: readFileSync(`/proc/${server.process.pid}/maps`, "utf8").includes("fs-native-extensions.node"),
-  thread: await ask(workshop, server, "thread"),
-  sql: await ask(workshop, server, "sql"),
-  node: await ask(workshop, server, "node")
-})
-
-export const allParts = {
-  entries: "function function function function",
-  sql: "selected",
-  hasLocks: true,
-  thread: "answered",
-  node: "dashboard"
 }
 
 /** Runs the application with a directory and with a cluster. `parts`: what `partsOf` must find. */
