@@ -13,7 +13,7 @@ import {
   statusOfQueue,
   timeText
 } from "@reefkv/format/internal/browse"
-import { changeQueue, type QueueChange } from "@reefkv/process/internal"
+import { changeQueue } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -162,7 +162,7 @@ const dead = Command.make(
   )
 )
 
-const change = Effect.fnUntraced(function* (asked: QueueChange) {
+const change = Effect.fnUntraced(function* (asked: Parameters<typeof changeQueue>[1]) {
   const { data } = yield* root
   const target = { clients: yield* clientsForWrite, isEmbedded: Option.isSome(data) }
   const changed = yield* changeQueue(target, asked)
@@ -242,21 +242,37 @@ const cancel = Command.make(
   Command.withDescription("Delete one message that is not running. If the message blocks a group, the group continues")
 )
 
-const ofLetters = <Action extends "resend" | "discard">(action: Action, description: string) =>
-  Command.make(
-    action,
-    { name, id, all: switchFlag("all", "Apply the command to all dead letters of the queue") },
-    Effect.fnUntraced(function* ({ all, id, name: queue }) {
-      if (all === Option.isSome(id)) {
-        return yield* new CtlError({ message: "give either the id of a dead letter or --all", exitCode: 2 })
-      }
-      yield* change(Option.isSome(id) ? { action, queue, id: id.value } : { action: `${action}All`, queue })
-    })
-  ).pipe(
-    Command.withDescription(
-      `${description}. If several dead letters have the same id, the one that was sent first is chosen`
-    )
-  )
+const letterFlags = { name, id, all: switchFlag("all", "Apply the command to all dead letters of the queue") }
+const whichLetter = "If several dead letters have the same id, the one that was sent first is chosen"
+
+const changeLetters = Effect.fnUntraced(function* (
+  action: "resend" | "discard",
+  { all, id, name: queue }: { readonly all: boolean; readonly id: Option.Option<string>; readonly name: string }
+) {
+  if (all === Option.isSome(id)) {
+    return yield* new CtlError({ message: "give either the id of a dead letter or --all", exitCode: 2 })
+  }
+  yield* change(Option.isSome(id) ? { action, queue, id: id.value } : { action: `${action}All`, queue })
+})
+
+const resend = Command.make("resend", letterFlags, (flags) => changeLetters("resend", flags)).pipe(
+  Command.withDescription(`Send a dead letter again, and reset its count of attempts. ${whichLetter}`)
+)
+
+const discard = Command.make(
+  "discard",
+  {
+    ...letterFlags,
+    group: Flag.String("group").pipe(Flag.withDescription("Delete all dead letters of this group"), Flag.optional)
+  },
+  Effect.fnUntraced(function* ({ group, ...flags }) {
+    if (Option.isNone(group)) return yield* changeLetters("discard", flags)
+    if (flags.all || Option.isSome(flags.id)) {
+      return yield* new CtlError({ message: "--group cannot be combined with an id or --all", exitCode: 2 })
+    }
+    yield* change({ action: "discardGroup", queue: flags.name, group: group.value })
+  })
+).pipe(Command.withDescription(`Delete a dead letter. ${whichLetter}`))
 
 export const queue = Command.make("queue").pipe(
   Command.withDescription("Pause, resume or purge a queue, and print or change its messages and dead letters"),
@@ -274,7 +290,7 @@ export const queue = Command.make("queue").pipe(
     purge,
     runNow,
     cancel,
-    ofLetters("resend", "Send a dead letter again, and reset its count of attempts"),
-    ofLetters("discard", "Delete a dead letter")
+    resend,
+    discard
   ])
 )

@@ -1,13 +1,14 @@
 /**
- * Implements `db.add`. Additions that are waiting for the same counter are batched: they share one position in the
- * write queue and one commit, so they succeed or fail together.
+ * Implements `db.add` and `db.deleteCounter`. Additions that are waiting for the same counter are batched: they share
+ * one position in the write queue and one commit, so they succeed or fail together.
  */
 import type { ByteStore } from "@reefkv/client/facade"
 import type { Space, WritePermit, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
+import { storedKey } from "../store/storedKey.ts"
 import { type AddOptions, checkedChange } from "./counters.ts"
-import { type Change, changeCounter } from "./storedCounter.ts"
+import { type Change, changeCounter, deleteStored } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart
 
@@ -59,6 +60,19 @@ export class Adder {
       const { sum } = batch
       batch.sum = { ...sum, amount: sum.amount + change.amount, mayExpire: sum.mayExpire || change.mayExpire }
       return totalAfter(batch)
+    })
+  }
+
+  /** Deletes a counter after the earlier additions, and before the later ones. */
+  async delete(key: Key, caller: Caller | undefined): Promise<boolean> {
+    const packed = storedKey(key, "counter")
+    const id = mapKey(packed)
+    // Close the waiting batch, because a later addition that joined it would overtake the deletion.
+    this.waiting.delete(id)
+    return this.writes.run(this.spaceOf(caller), id, async (permit) => {
+      permit.begin()
+      if (this.writes.snapshots !== undefined) await this.writes.snapshots
+      return this.store.transaction((txn) => deleteStored(txn, txn.get, packed))
     })
   }
 

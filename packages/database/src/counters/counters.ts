@@ -6,7 +6,7 @@ import { CollectionError, tooLong } from "../errors/errors.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import { type Duration, millisOf } from "../time/duration.ts"
-import { type Change, canExpire, changeCounter, plainTotalNow, readCounter } from "./storedCounter.ts"
+import { type Change, canExpire, changeCounter, deleteStored, plainTotalNow, readCounter } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart
 
@@ -37,6 +37,9 @@ export const checkedChange = (key: Key, amount: bigint, options: AddOptions | un
 export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
   // Lock the counter, because concurrent transactions that add to it would otherwise conflict and retry repeatedly.
   (await changeCounter(txn, txn.getForUpdate, checkedChange(key, amount, options))) + amount
+
+export const deleteCounter = async (txn: KvTransaction, key: Key): Promise<boolean> =>
+  deleteStored(txn, txn.getForUpdate, storedKey(key, "counter"))
 
 export const total = async (source: ReadSource, key: Key): Promise<bigint> => {
   const packed = storedKey(key, "counter")

@@ -6,7 +6,7 @@
  * program without TTL support drops the mark. Reads, and each `add` with a TTL, therefore read the expiry time even if
  * the mark is missing.
  */
-import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import type { ByteStore, Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import {
   counterDueExtraBytes,
   counterDueKey,
@@ -33,6 +33,9 @@ const never = Number.POSITIVE_INFINITY
 /** Returns false if the counter's key is so long that its expiry keys would exceed the key size limit. */
 export const canExpire = (packed: Uint8Array): boolean => packed.length + counterDueExtraBytes <= keyBytesMax
 
+/** The value of a key, or undefined if the key is absent. */
+type Stored = Uint8Array | undefined
+
 const totalIn = (bytes: Uint8Array): bigint => {
   const found = decodeValue(bytes)
   if (typeof found !== "bigint") throw new Error(`a counter holds ${typeof found} instead of a bigint`)
@@ -58,13 +61,30 @@ const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, KvTransaction["
 /** Reads a counter. Like a row, a counter counts as expired if its expiry time is not after the reader's timestamp. */
 export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uint8Array): Promise<Counter> => {
   const [value, found] = await reader.getMany(canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
-  if (value === undefined) return absent
+  return (value && (await counterIn(reader, packed, value, found))) ?? absent
+}
+
+/** Reads the stored expiry time of each of these stored counters. */
+export const expiriesOf = async (reader: KvSnapshot, counters: ReadonlyArray<Entry>): Promise<Array<Stored>> => {
+  const keys = counters.filter(([packed]) => canExpire(packed)).map(([packed]) => counterExpiryKey(packed))
+  const found = keys.length === 0 ? [] : await reader.getMany(keys)
+  let next = 0
+  return counters.map(([packed]) => (canExpire(packed) ? found[next++] : undefined))
+}
+
+/** Decodes a counter from its stored value and its stored expiry time `found`. Returns undefined if it has expired. */
+export const counterIn = async (
+  reader: ExpiryReader,
+  packed: Uint8Array,
+  value: Uint8Array,
+  found: Stored
+): Promise<Counter | undefined> => {
   // Read the expiry time again after an `add` in this transaction. The locked value can be newer than the snapshot, and
   // the snapshot's expiry time would then belong to an earlier counter with this key.
   const readAgain = found && changedWithoutTime.get(reader.inner ?? reader)?.get(mapKey(packed))
   const expiry = readAgain && value[0] !== mark[0] ? await readAgain(counterExpiryKey(packed)) : found
   const leftMs = expiry === undefined ? undefined : expiryIn(expiry) - msOf(await reader.timestamp())
-  if (leftMs !== undefined && leftMs <= 0) return absent
+  if (leftMs !== undefined && leftMs <= 0) return undefined
   if (leftMs !== undefined) onAlive(reader, packed, expiryIn(expiry))
   return { total: totalIn(value), leftMs }
 }
@@ -122,12 +142,37 @@ export const changeCounter = async (
   return before
 }
 
+/**
+ * Deletes a counter whose stored value and expiry time were read in `txn`. Returns whether it existed and had not
+ * expired. The due entry must be deleted too, because the cleanup would otherwise delete a later counter with this key.
+ */
+export const removeCounter = async (
+  txn: KvTransaction,
+  packed: Uint8Array,
+  value: Stored,
+  expiry: Stored
+): Promise<boolean> => {
+  const expiresMs = expiryIn(expiry)
+  const isLive = value !== undefined && (expiresMs === never || expiresMs > msOf(await txn.timestamp()))
+  // Delete an absent counter too. The snapshot of a transaction that has locked the key can still have a value.
+  txn.delete(packed)
+  if (expiresMs === never) return isLive
+  if (isLive) onAlive(txn, packed, expiresMs)
+  txn.delete(counterExpiryKey(packed))
+  txn.delete(counterDueKey(expiresMs, packed))
+  return isLive
+}
+
+/** Reads and deletes a counter. `read` is the transaction's `get` or `getForUpdate`. */
+export const deleteStored = async (txn: KvTransaction, read: KvTransaction["get"], packed: Uint8Array) =>
+  removeCounter(txn, packed, await read(packed), canExpire(packed) ? await read(counterExpiryKey(packed)) : undefined)
+
 export const dueCounters: ExpiryList = {
   between: countersDueBetween,
   // The owner is the first part of the counter's key, which follows the fixed parts "" and 0.
   ownerOf: (entry) => String(unpackKey(counterOfDue(entry), [])[2]),
-  // The counter need not be checked. An `add` that restarts a counter deletes its old entry, so every due entry belongs
-  // to an expired counter.
+  // The counter need not be checked. A deletion, and an `add` that restarts a counter, delete its old entry, so every
+  // due entry belongs to an expired counter.
   remove: (txn, entry) => {
     const packed = counterOfDue(entry)
     for (const key of [packed, counterExpiryKey(packed), entry]) txn.delete(key)

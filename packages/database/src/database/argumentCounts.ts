@@ -8,6 +8,10 @@ export const argumentCounts = {
     checkIndexes: 2,
     checkReferences: 1,
     close: 0,
+    counters: 1,
+    deleteCounter: 1,
+    deleteCounters: 1,
+    deleteExpired: 2,
     downgrade: 2,
     dropIndex: 2,
     dropReference: 2,
@@ -28,8 +32,10 @@ export const argumentCounts = {
     counts: 0,
     dead: 0,
     delayed: 0,
+    deleteGroup: 2,
     discard: 1,
     discardAll: 0,
+    discardGroup: 1,
     pause: 0,
     purge: 1,
     repeat: 3,
@@ -46,5 +52,5 @@ export const argumentCounts = {
     waiting: 0
   },
   queueWriter: { cancel: 1, send: 2 },
-  snapshot: { expiresIn: 1, in: 1, total: 1 }
+  snapshot: { counters: 1, expiresIn: 1, in: 1, total: 1 }
 }

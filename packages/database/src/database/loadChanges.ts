@@ -1,4 +1,4 @@
-/** Loads upgrades, downgrades and the changes of references on demand, because few processes call them. */
+/** Loads upgrades, downgrades, changes of references and bulk deletions on demand, because few processes call them. */
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
 
 type Changes = typeof import("./rareChanges.ts")

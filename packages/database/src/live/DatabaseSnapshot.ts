@@ -3,6 +3,7 @@ import type { KeyPart } from "@reefkv/format"
 import type { TableReader } from "../collections/contract/Table.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { IndexFields } from "../collections/definitions/indexEntries.ts"
+import type { CounterList, CounterListOptions } from "../collections/lists/counterList.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -13,6 +14,7 @@ export interface DatabaseSnapshot {
   ): TableReader<K, O, F, U>
   total(key: Key | KeyPart): Promise<bigint>
   expiresIn(key: Key | KeyPart): Promise<number | undefined>
+  counters(options?: CounterListOptions): CounterList
   /**
    * Returns the timestamp of the snapshot. Any process can pass it to `snapshot({ timestamp })` to read the same data.
    */

@@ -6,6 +6,7 @@ import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
 import type { PlanRotation } from "../calls/PlanRotation.ts"
+import { listCounters } from "../collections/lists/counterList.ts"
 import type { CountReader } from "../collections/queries/countKeys.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes/shapes.ts"
 import { makeTableReader } from "../collections/tables/makeTableReader.ts"
@@ -77,9 +78,14 @@ export class QuerySnapshot {
       },
       total: async (key) => (await this.counter(partsOf(key))).total,
       expiresIn: async (key) => (await this.counter(partsOf(key))).leftMs,
+      counters: (options) =>
+        listCounters({ shapes, reader: () => reader }, options, {
+          onPrefix: (prefix) => dependencies.use(this.feeds.counterRange(prefix)),
+          onExpiring: (leftMs) => dependencies.addExpiry(msOf(dependencies.ts) + leftMs)
+        }),
       timestamp: reader.timestamp
     }
-    return Object.assign(view, { add: refusalOf("add") })
+    return Object.assign(view, { add: refusalOf("add"), deleteCounter: refusalOf("deleteCounter") })
   }
 
   /** Ends the run. Later reads fail, because they would not be watched for changes. */

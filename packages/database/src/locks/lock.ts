@@ -32,6 +32,11 @@ export interface LockOptions {
    * running, the signal of its lease is aborted, and the lock stays held until the function returns.
    */
   readonly signal?: AbortSignal | undefined
+  /**
+   * Deletes the lock's stored key when the lock is released. The fencing tokens are then timestamps of the database,
+   * so they still grow. Every call with this key must set the option, because a call without it starts again at token 1.
+   */
+  readonly deleteOnRelease?: boolean
 }
 
 export interface Lease {
@@ -47,7 +52,12 @@ export interface Lease {
   readonly signal: AbortSignal
 }
 
-/** The stored record of a lock. It is kept when the lock is free, so that the token continues to grow. */
+/**
+ * The stored record of a lock. It is kept when the lock is free, so that the token continues to grow.
+ *
+ * With `deleteOnRelease`, a token is at least the start timestamp of the transaction that takes the lock. That
+ * transaction has begun after the previous record was deleted, because it would otherwise conflict with the deletion.
+ */
 interface LockRecord {
   readonly token: bigint
   /** The end of the lease, in milliseconds since the epoch, or 0 if the lock is free. */
@@ -70,8 +80,9 @@ export const withLock = async <A>(
   lifetime: Lifetime,
   body: (lease: Lease) => A | Promise<A>
 ): Promise<A> => {
-  checkOptions("lock", options, ["ttl", "wait", "signal"])
-  const { signal } = options
+  checkOptions("lock", options, ["ttl", "wait", "signal", "deleteOnRelease"])
+  const { deleteOnRelease = false, signal } = options
+  if (typeof deleteOnRelease !== "boolean") throw errorIn("lock", "deleteOnRelease must be a boolean")
   checkSignal("lock", signal)
   const ttlMs = millisOf("ttl", options.ttl, 100)
   const waitMs = millisOf("wait", options.wait ?? "15s", 0)
@@ -95,7 +106,7 @@ export const withLock = async <A>(
     // holder's lease may have ended only because it has blocked the event loop, and both functions would then run at
     // once.
     if (position.isHeldHere()) throw notInTime(name, waitMs)
-    const wait = { waitMs, giveUpMs, signal: signal && aborting.signal }
+    const wait = { waitMs, giveUpMs, deleteOnRelease, signal: signal && aborting.signal }
     const { endMs, token } = await acquire(store, key, name, ttlMs, wait, lifetime)
     position.hold()
     const done = new AbortController()
@@ -113,7 +124,7 @@ export const withLock = async <A>(
     } finally {
       done.abort()
       await renewing
-      await release(store, key, token)
+      await release(store, key, token, deleteOnRelease)
     }
   } finally {
     signal?.removeEventListener("abort", onAbort)
@@ -135,6 +146,7 @@ const tooSlow = (name: string, ttlMs: number): Error =>
   )
 
 interface Wait {
+  readonly deleteOnRelease: boolean
   readonly giveUpMs: number
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
@@ -187,7 +199,7 @@ const acquire = async (
   key: Uint8Array,
   name: string,
   ttlMs: number,
-  { giveUpMs, signal, waitMs }: Wait,
+  { deleteOnRelease, giveUpMs, signal, waitMs }: Wait,
   { clock, signal: closing }: Lifetime
 ): Promise<Acquired> => {
   const ended = new AbortController()
@@ -202,11 +214,13 @@ const acquire = async (
       let endMs = 0
       const found = await store.transaction(async (txn) => {
         endMs = clock.nowMs() + ttlMs
-        const nowMs = msOf(await txn.timestamp())
+        const timestamp = await txn.timestamp()
+        const nowMs = msOf(timestamp)
         const { token, until } = recordOf(await txn.get(key))
         if (until > nowMs && token !== lateToken) return { heldMs: until - nowMs }
-        txn.put(key, encodeValue({ token: token + 1n, until: nowMs + ttlMs } satisfies LockRecord))
-        return { token: token + 1n }
+        const next = deleteOnRelease && timestamp > token ? timestamp : token + 1n
+        txn.put(key, encodeValue({ token: next, until: nowMs + ttlMs } satisfies LockRecord))
+        return { token: next }
       }, signal && { signal })
       const leftMs = giveUpMs - clock.nowMs()
       if (found.token !== undefined) {
@@ -222,34 +236,35 @@ const acquire = async (
     }
   } catch (error) {
     if (signal?.aborted !== true) throw error
-    if (lateToken !== undefined) await release(store, key, lateToken)
+    if (lateToken !== undefined) await release(store, key, lateToken, deleteOnRelease)
     throw error instanceof KvError && error.reason === "closed" ? cancelled(name, signal) : error
   } finally {
     ended.abort()
   }
 }
 
-/** Changes the end of the lease. Returns false if another process has the lock. */
+/** Changes the end of the lease, or deletes the record if `until` is undefined. Returns false if another process has the lock. */
 const change = (
   store: ByteStore,
   key: Uint8Array,
   token: bigint,
-  until: (nowMs: number) => number,
+  until: ((nowMs: number) => number) | undefined,
   timeoutMs?: number
 ): Promise<boolean> =>
   store.transaction(
     async (txn) => {
       const nowMs = msOf(await txn.timestamp())
       if (recordOf(await txn.get(key)).token !== token) return false
-      txn.put(key, encodeValue({ token, until: until(nowMs) } satisfies LockRecord))
+      if (until === undefined) txn.delete(key)
+      else txn.put(key, encodeValue({ token, until: until(nowMs) } satisfies LockRecord))
       return true
     },
     timeoutMs === undefined ? {} : { timeoutMs }
   )
 
 /** Releases the lock. Errors are ignored, because the lease then expires by itself. */
-const release = (store: ByteStore, key: Uint8Array, token: bigint): Promise<boolean> =>
-  change(store, key, token, () => 0).catch(() => false)
+const release = (store: ByteStore, key: Uint8Array, token: bigint, deletes: boolean): Promise<boolean> =>
+  change(store, key, token, deletes ? undefined : () => 0).catch(() => false)
 
 const renew = async (
   store: ByteStore,

@@ -8,6 +8,11 @@ import type { Pausing } from "./pausing.ts"
 import type { Schedules } from "./schedules.ts"
 import type { QueueWriter } from "./send.ts"
 
+export interface DeleteGroupOptions {
+  /** Also frees the ids that begin with this text and that `keepId` still reserves. Such an id records no group. */
+  readonly idPrefix?: string
+}
+
 /** Sends and consumes the messages of a queue. */
 export interface QueueAccess<Input, Output>
   extends QueueWriter<Input>,
@@ -29,4 +34,10 @@ export interface QueueAccess<Input, Output>
    * due within the queue's longest lease.
    */
   counts(): Promise<QueueCounts>
+  /**
+   * Deletes a group's schedules, its dead letters, and its messages in every state. Returns the number of messages and
+   * dead letters. A running handler continues, but is not retried, and its `job.done` rejects. Stop the group's
+   * senders first. The call reads the whole queue, usually two or three times, and uses several transactions.
+   */
+  deleteGroup(group: string, options?: DeleteGroupOptions): Promise<number>
 }

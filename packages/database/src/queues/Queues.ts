@@ -11,6 +11,7 @@ import { inLine } from "./callOrder.ts"
 import { type ConsumerHost, consume, handBackMsMax } from "./consume.ts"
 import { countMessages } from "./counts.ts"
 import { makeDeadLetters } from "./deadLetters.ts"
+import type { deleteGroup } from "./deleteGroup.ts"
 import { PoisonMessages } from "./PoisonMessages.ts"
 import { makePausing } from "./pausing.ts"
 import type { QueueAccess } from "./QueueAccess.ts"
@@ -27,6 +28,9 @@ import { sendOccurrences } from "./timers.ts"
 const closeGraceMs = 1_000
 
 const messageIds = Symbol("message ids")
+
+/** Loads the code that few programs need. */
+type LoadRare = () => Promise<{ readonly deleteGroup: typeof deleteGroup }>
 
 interface Timers {
   readonly ending: AbortController
@@ -46,8 +50,10 @@ export class Queues {
   /** The background timers of each queue, by the queue's name. */
   private readonly timers = new Map<string, Timers>()
   private readonly writes: WriteQueue
+  private readonly loadRare: LoadRare
 
-  constructor(host: Omit<QueueHost, "restoreGate">, writes: WriteQueue) {
+  constructor(host: Omit<QueueHost, "restoreGate">, writes: WriteQueue, loadRare: LoadRare) {
+    this.loadRare = loadRare
     this.writes = writes
     let number = firstNumber
     this.host = {
@@ -84,6 +90,8 @@ export class Queues {
       ...makeDeadLetters(host, queue, inOrder),
       ...makePausing(host, queue.messages, inOrder),
       ...makeSchedules(host, queue, inOrder, () => this.runTimersUntil(queue.messages, host.closing)),
+      deleteGroup: (group, options) =>
+        inOrder(undefined, async () => (await this.loadRare()).deleteGroup(host, queue.messages, group, options)),
       counts: async () => countMessages(store, snapshot(), queue.messages),
       consume: (handle, options) => {
         const { consumer, ended, stopped } = consume(host, queue, writer, handle, options)

@@ -61,6 +61,8 @@ export interface DeadLetters<Value> {
   resendAll(): Promise<number>
   /** Deletes all dead letters, and returns their number. It works in several transactions, like `resendAll`. */
   discardAll(): Promise<number>
+  /** Works like `discardAll` for the dead letters of one group. It reads the dead letters of all groups. */
+  discardGroup(group: string): Promise<number>
 }
 
 /** Resends or discards one dead letter. Returns whether it has changed anything. */
@@ -94,10 +96,10 @@ export const makeDeadLetters = <Input, Output>(
     )
   }
   /**
-   * Applies `body` to all dead letters, in a single pass in key order. The call therefore ends even if each resent
-   * message fails again at once.
+   * Applies `body` to all dead letters, or to those of one group, in a single pass in key order. The call therefore
+   * ends even if each resent message fails again at once.
    */
-  const changeAll = (done: string, body: Change): Promise<number> =>
+  const changeAll = (done: string, body: Change, group?: string): Promise<number> =>
     inOrder(undefined, async () => {
       let count = 0
       const changeInOrder = async (batches: ReadonlyArray<ReadonlyArray<Serial>>): Promise<void> => {
@@ -121,7 +123,8 @@ export const makeDeadLetters = <Input, Output>(
         if (last === undefined) return 0
         for (let from: QueueKey | undefined = queueKeys.dead([0n, 0]); from !== undefined; ) {
           const table = snapshot().in(queue.messages)
-          const { byGroup, next }: Batches = await readBatches(table, { from, to: after(last[0]) }, body === resend)
+          const range = { from, to: after(last[0]) }
+          const { byGroup, next }: Batches = await readBatches(table, range, body === resend, group)
           const outcomes = await Promise.allSettled(byGroup.map(changeInOrder))
           for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason
           from = next
@@ -153,7 +156,11 @@ export const makeDeadLetters = <Input, Output>(
     resend: (id) => change(id, resend),
     discard: (id) => change(id, discard),
     resendAll: () => changeAll("resent", resend),
-    discardAll: () => changeAll("discarded", discard)
+    discardAll: () => changeAll("discarded", discard),
+    discardGroup: async (group) => {
+      checkName(queue.name, "the group", group)
+      return changeAll("discarded", discard, group)
+    }
   }
 }
 
@@ -162,12 +169,14 @@ export const after = ([kind, timeMs, sent, number]: QueueKey): QueueKey => [kind
 
 /**
  * Reads dead letters and divides them into transactions. With `separatesGroups`, each transaction has the dead letters
- * of only one group, because a resend can be blocked by the senders of its group.
+ * of only one group, because a resend can be blocked by the senders of its group. With `only`, the dead letters of
+ * other groups are left out.
  */
 const readBatches = async (
   table: TableReader<QueueKey, Message, never>,
   range: { readonly from: QueueKey; readonly to: QueueKey },
-  separatesGroups: boolean
+  separatesGroups: boolean,
+  only: string | undefined
 ): Promise<Batches> => {
   const groups = new Map<string | undefined, Array<{ serials: Array<Serial>; bytes: number; limit: number }>>()
   const size = new PageSize(lettersAtOnce)
@@ -178,6 +187,7 @@ const readBatches = async (
     const sized = found.map(([key, letter]) => ({ key, group: letter.group, bytes: encodeValue(letter).length }))
     const page = size.cut(sized, ({ bytes }) => bytes)
     for (const { bytes, group, key } of page) {
+      if (only !== undefined && group !== only) continue
       const name = separatesGroups ? group : undefined
       const batches = groups.get(name) ?? []
       groups.set(name, batches)

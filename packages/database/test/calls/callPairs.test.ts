@@ -135,6 +135,8 @@ test.each([
       "add with a TTL": (tx) => tx.add(["new"], 1n, { ttl: "1h" }),
       total: (tx) => tx.total(["count"]),
       expiresIn: (tx) => tx.expiresIn(["new"]),
+      counters: (tx) => tx.counters().toArray(),
+      deleteCounter: (tx) => tx.deleteCounter(["count"]),
       timestamp: (tx) => tx.timestamp(),
       "queue.send": (tx) => tx.in(work).send("plain"),
       "queue.send to a group": (tx) => tx.in(work).send("grouped", { group: "a" }),

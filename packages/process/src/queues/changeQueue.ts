@@ -18,6 +18,13 @@ export interface QueueTarget {
   readonly isEmbedded: boolean
 }
 
+/** A change that only `ctl` offers. */
+interface DiscardGroup {
+  readonly action: "discardGroup"
+  readonly queue: string
+  readonly group: string
+}
+
 const call = <A>(run: () => Promise<A>): Effect.Effect<A, KvError | QueueRefusal> =>
   Effect.tryPromise({
     try: run,
@@ -55,7 +62,10 @@ const whyNotCancelled = Effect.fnUntraced(function* ({ txn }: Clients, queue: st
   return new QueueRefusal({ reason: "in-use", message })
 })
 
-export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }: QueueTarget, change: QueueChange) {
+export const changeQueue = Effect.fnUntraced(function* (
+  { clients, isEmbedded }: QueueTarget,
+  change: QueueChange | DiscardGroup
+) {
   const { queue } = change
   const { txn } = clients
   // Check that the name belongs to a queue. A mistyped name must not create a new queue, and a collection must not get
@@ -110,6 +120,14 @@ export const changeQueue = Effect.fnUntraced(function* ({ clients, isEmbedded }:
     case "discardAll": {
       const count = yield* call(() => control.discardAll())
       return changed(count, `Discarded ${counted(count, "dead letter")} of ${shown(queue)}.`)
+    }
+    case "discardGroup": {
+      const { group } = change
+      const count = yield* call(() => control.discardGroup(group))
+      return changed(
+        count,
+        `Discarded ${counted(count, "dead letter")} of the group ${shown(group)} of ${shown(queue)}.`
+      )
     }
     case "resendAll": {
       const count = yield* call(() => control.resendAll())

@@ -100,7 +100,19 @@ const table: Examples = {
   ]
 }
 
-const counters = { total: (a) => a.total("n"), expiresIn: (a) => a.expiresIn("n") }
+const counterList: Examples = {
+  ...loop,
+  toArray: (a) => a.toArray(),
+  keys: (a) => a.keys(),
+  values: (a) => a.values(),
+  page: (a) => a.page()
+}
+const counters: Examples = {
+  total: (a) => a.total("n"),
+  expiresIn: (a) => a.expiresIn("n"),
+  counters: [[(a) => a.counters({ limit: 1 }), counterList]]
+}
+const deleteCounter = (a) => a.deleteCounter("n")
 const add = (a) => Promise.all([a.add("n", 1n), a.add("n", 1n, { ttl: "1d" })])
 const sender: Examples = {
   send: [(a) => a.send(1), (a) => a.send(1, { id: "a", group: "g", delay: "1h" })],
@@ -110,6 +122,7 @@ const sender: Examples = {
 export const transaction: Examples = {
   ...counters,
   add,
+  deleteCounter,
   timestamp: (a) => a.timestamp(),
   in: [
     [(a, { rows }) => a.in(rows), table],
@@ -200,6 +213,8 @@ const queueAccess: Examples = {
   discard: (a) => a.discard("a"),
   resendAll: (a) => a.resendAll(),
   discardAll: (a) => a.discardAll(),
+  discardGroup: (a) => a.discardGroup("a"),
+  deleteGroup: (a) => a.deleteGroup("a", { idPrefix: "a" }),
   pause: (a) => Promise.all([a.pause(), a.resume()]),
   resume: (a) => a.resume(),
   repeat: (a) => a.repeat("daily", 9, { cron: "0 3 * * *" }),
@@ -250,6 +265,9 @@ export const database: Examples = {
   ...counters,
   ...closing,
   add,
+  deleteCounter,
+  deleteCounters: (a) => a.deleteCounters({ prefix: ["n"] }),
+  deleteExpired: (a, { rows }) => a.deleteExpired(rows),
   in: [
     [(a, { rows }) => a.in(rows), { ...table, watch: [[(a, { signal }) => a.watch({ signal }), watch]] }],
     [(a) => a.in(jobs), queueAccess]

@@ -68,8 +68,16 @@ const lists = {
   patch: (list) => list.patch({ age: 2 }),
   delete: (list) => list.delete()
 }
-const counterReads = { total: (db, { id }) => db.total([id]), expiresIn: (db, { id }) => db.expiresIn([id]) }
-const counters = { ...counterReads, add: (db, { id }) => db.add([id], 1n) }
+const counterReads = {
+  total: (db, { id }) => db.total([id]),
+  expiresIn: (db, { id }) => db.expiresIn([id]),
+  counters: (db, { id }) => db.counters({ prefix: [id] }).toArray()
+}
+const counters = {
+  ...counterReads,
+  add: (db, { id }) => db.add([id], 1n),
+  deleteCounter: (db, { id }) => db.deleteCounter([id])
+}
 const sends = { send: (q) => q.send(1), cancel: (q) => q.cancel("id") }
 const queues = {
   ...sends,
@@ -81,7 +89,10 @@ const queues = {
     ])
   ),
   ...Object.fromEntries(
-    ["purgeGroup", "runNow", "resend", "discard", "stopRepeating"].map((name) => [name, (q) => q[name]("id")])
+    ["purgeGroup", "discardGroup", "deleteGroup", "runNow", "resend", "discard", "stopRepeating"].map((name) => [
+      name,
+      (q) => q[name]("id")
+    ])
   ),
   repeat: (q) => q.repeat("daily", 1, { cron: "0 0 * * *" })
 }
@@ -133,6 +144,8 @@ export const calls: Record<string, (db, id: string) => Promise<unknown>> = {
       transaction: (db, { rows }) => db.transaction((tx) => tx.in(rows).upsert([1], () => row())),
       live: (db, { rows }) => first(db.live((q) => q.in(rows).count())),
       lock: (db, { id }) => db.lock([id], { ttl: "1m" }, () => {}),
+      deleteCounters: (db, { id }) => db.deleteCounters({ prefix: [id] }),
+      deleteExpired: (db, { rows }) => db.deleteExpired(rows),
       indexed: (db, { rows }) => db.indexed(rows),
       checkIndexes: (db, { rows }) => db.checkIndexes(rows),
       checkReferences: (db, { rows }) => db.checkReferences(rows),

@@ -1,0 +1,112 @@
+/** Lists counters by a prefix of their keys. */
+import type { KvSnapshot } from "@reefkv/client/facade"
+import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
+import { allCounters, join, type KeyPart, packKey, restOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import { counterIn, expiriesOf } from "../../counters/storedCounter.ts"
+import { errorIn } from "../../errors/errors.ts"
+import { read, smallReadMax } from "../../store/read.ts"
+import { partsOf, storedKey } from "../../store/storedKey.ts"
+import { cursorOf, rangeAfter, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
+import { pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
+import { withWarning } from "./listOf.ts"
+
+export interface CounterListOptions {
+  /** Selects the counters whose keys begin with these whole parts. */
+  readonly prefix?: ReadonlyArray<KeyPart> | KeyPart
+  readonly reverse?: boolean
+  readonly limit?: number
+  /** The `cursor` of an earlier page with the same prefix and direction. Null and `""` start at the first counter. */
+  readonly cursor?: string | null | undefined
+}
+
+type Row = readonly [key: Array<KeyPart>, total: bigint]
+
+/** The counters that have not expired, in key order. Each iteration or method reads them again, as of one moment. */
+export interface CounterList extends AsyncIterable<readonly [key: Array<KeyPart>, total: bigint]> {
+  toArray(): Promise<Array<readonly [key: Array<KeyPart>, total: bigint]>>
+  keys(): Promise<Array<Array<KeyPart>>>
+  values(): Promise<Array<bigint>>
+  /** Returns the counters, and the cursor of the next page. The cursor is undefined on the last page. */
+  page(): Promise<{
+    readonly rows: Array<readonly [key: Array<KeyPart>, total: bigint]>
+    readonly cursor: string | undefined
+  }>
+}
+
+/** Tells a live query what its result depends on. */
+interface Observer {
+  onPrefix(prefix: ReadonlyArray<KeyPart>): void
+  onExpiring(leftMs: number): void
+}
+
+const head = allCounters()
+/** The first byte of a number in a tuple. */
+const doubleCode = 0x21
+
+/** Decodes a counter's key. `unpackKey` needs the types to tell a small bigint from a number, and a counter has none. */
+const keyOf = (packed: Uint8Array): Array<KeyPart> => {
+  let at = head.length
+  return unpackKey(packed, [], at).map((found) => {
+    const part = typeof found === "number" && packed[at] !== doubleCode ? BigInt(found) : found
+    at += packKey([part]).length
+    return part
+  })
+}
+
+export const listCounters = (access: ReadAccess, options: CounterListOptions = {}, live?: Observer): CounterList => {
+  checkOptions("counters", options, ["cursor", "limit", "prefix", "reverse"])
+  const { cursor, limit = Number.POSITIVE_INFINITY, prefix = [], reverse = false } = options
+  if (limit !== Number.POSITIVE_INFINITY && (!Number.isSafeInteger(limit) || limit < 0)) {
+    throw errorIn("counters", `limit must be a non-negative integer, got ${shown(limit)}`)
+  }
+  if (typeof reverse !== "boolean") throw errorIn("counters", `reverse must be a boolean, got ${shown(reverse)}`)
+  const parts = partsOf(prefix)
+  const start = parts.length === 0 ? head : storedKey(parts, "counter")
+  const scope: Scope = { kind: "keys", starts: [start], reverse }
+  const after = sortKeyOfCursor("counters", scope, cursor, () => true)
+  const selected = after === undefined ? tuplesWith(start) : rangeAfter(tuplesWith(start), join(head, after), reverse)
+  live?.onPrefix(parts)
+
+  /** Yields `wanted` counters or more. It reads few others, because each read can be a conflict of a transaction. */
+  async function* pages(view: KvSnapshot, wanted: number): AsyncGenerator<Array<Row>> {
+    let range = selected
+    // The pages grow, so that a long run of expired counters does not take one request for each.
+    for (let left = wanted, size = wanted; left > 0; size *= 2) {
+      const asked = Math.min(size, smallReadMax)
+      const entries = await read(view, { range, limit: asked, reverse })
+      const expiries = await expiriesOf(view, entries)
+      const rows: Array<Row> = []
+      for (const [at, [packed, value]] of entries.entries()) {
+        const counter = await counterIn(view, packed, value, expiries[at])
+        if (counter?.leftMs !== undefined) live?.onExpiring(counter.leftMs)
+        if (counter !== undefined) rows.push([keyOf(packed), counter.total])
+      }
+      yield rows
+      left -= rows.length
+      const last = entries[asked - 1]
+      if (last === undefined) return
+      range = restOf(range, last[0], reverse)
+    }
+  }
+  async function* first(count: number): AsyncGenerator<Row> {
+    const open = async (view: KvSnapshot) => pages(view, count)
+    for await (const page of pagesInView(access, open, count, () => {})) yield* page
+  }
+  const gathered = async (count: number): Promise<Array<Row>> => {
+    const rows: Array<Row> = []
+    for await (const row of first(count)) rows.push(row)
+    return rows
+  }
+  const methods: Omit<CounterList, typeof Symbol.asyncIterator> = {
+    toArray: () => gathered(limit),
+    keys: async () => (await gathered(limit)).map(([key]) => key),
+    values: async () => (await gathered(limit)).map(([, total]) => total),
+    page: async () => {
+      const rows = await gathered(limit + 1)
+      const last = rows.splice(limit).length > 0 ? rows.at(-1) : undefined
+      return { rows, cursor: last && cursorOf(scope, packKey(last[0])) }
+    }
+  }
+  const list = checkingSurplus(methods, { keys: 0, page: 0, toArray: 0, values: 0 })
+  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: () => first(limit) }, withWarning)
+}

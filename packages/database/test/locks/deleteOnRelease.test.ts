@@ -1,0 +1,47 @@
+/** Locks that leave no key behind. */
+import { expect, test } from "bun:test"
+import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
+
+const options = { ttl: "1m", deleteOnRelease: true }
+
+test("processes exclude each other, their tokens grow, and no key stays", async () => {
+  await using world = await virtualStore()
+  const tokens = [await world.process().lock("a", { ttl: "1m" }, ({ token }) => token)]
+  let holders = 0
+  const work = async ({ token }) => {
+    tokens.push(token)
+    expect(++holders).toBe(1)
+    await world.clock.pause(10)
+    holders -= 1
+  }
+  const takeTwice = async (db) => {
+    for (let i = 0; i < 2; i++) await db.lock("a", options, work)
+  }
+  await Promise.all([1, 2, 3, 4].map(() => takeTwice(world.process())))
+  expect(tokens).toHaveLength(9)
+  expect(tokens.filter((token, at) => at > 0 && token <= tokens[at - 1])).toEqual([])
+  expect(world.clock.nowMs()).toBeLessThan(5_000)
+  expect(await world.store.snapshot().scan().toArray()).toEqual([])
+})
+
+test("a holder that has lost its lease does not delete the lock of a later holder", async () => {
+  await using world = await virtualStore()
+  const [resumed, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  let isCutOff = false
+  const transaction = (body, given) =>
+    isCutOff ? Promise.reject(new Error("cut off")) : world.store.transaction(body, given)
+  const first = world.process({}, { transaction }).lock("a", { ...options, ttl: "1s" }, () => {
+    isCutOff = true
+    return resumed.promise
+  })
+  await world.clock.pause(5_000)
+  await world.process().lock("a", options, () => {})
+  const third = world.process().lock("a", options, () => done.promise)
+  await world.clock.pause(100)
+  isCutOff = false
+  resumed.resolve()
+  await first
+  await expect(world.process().lock("a", { ...options, wait: "1s" }, () => {})).rejects.toThrow("timed out")
+  done.resolve()
+  await third
+})

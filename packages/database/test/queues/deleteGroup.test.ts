@@ -1,0 +1,114 @@
+/** `discardGroup` and `deleteGroup`. */
+import { expect, test } from "bun:test"
+import { join, packKey, rowsOf } from "@reefkv/format"
+import { jobWorld, never, none, work } from "./jobWorld.ts"
+
+const { events, pause, rows, start, world } = jobWorld()
+
+const failAll = async (jobs) => {
+  const consumer = jobs.consume(() => Promise.reject(new Error("no")), { attempts: 1, concurrency: 16 })
+  await pause(5_000)
+  await consumer.stop()
+}
+const valuesOf = async (list) => (await Array.fromAsync(list)).map(({ value }) => value)
+
+test("discardGroup deletes the dead letters of one group, and nothing else", async () => {
+  const { jobs } = start()
+  for (const group of ["A", "ab"]) await jobs.send(group, { group })
+  await jobs.send("plain")
+  for (let i = 0; i < 70; i++) await jobs.send("a", { group: "a", id: `a/${i}`, priority: i % 2 })
+  await failAll(jobs)
+  await jobs.send("waits", { group: "a" })
+  for (const group of [undefined, ""]) await expect(jobs.discardGroup(group)).rejects.toThrow("the group must be")
+  expect([await jobs.discardGroup("a"), await jobs.discardGroup("a")]).toEqual([70, 0])
+  expect(await valuesOf(jobs.dead())).toEqual(["A", "ab", "plain"])
+  expect(await valuesOf(jobs.waiting())).toEqual(["waits"])
+  expect((await rows()).filter((kind) => kind.includes("a/"))).toEqual([])
+})
+
+test.each(["returns", "throws", "postpones", "calls done"])("a running job that %s leaves no row", async (end) => {
+  const { db, jobs } = start()
+  const gate = Promise.withResolvers<void>()
+  const errors: Array<string> = []
+  await jobs.send("a", { group: "a", id: "a/1", keepId: "1d" })
+  const handle = async (job) => {
+    await gate.promise
+    if (end === "throws") throw new Error("no")
+    if (end === "postpones") await job.postpone("1h").catch(({ reason }) => errors.push(reason))
+    if (end === "calls done") await db.transaction((tx) => job.done(tx)).catch(({ reason }) => errors.push(reason))
+  }
+  const consumer = jobs.consume(handle, { attempts: 1, groupConcurrency: 1 })
+  await pause(15_000)
+  expect(await start().jobs.deleteGroup("a")).toBe(1)
+  await pause(60_000)
+  expect(await rows()).toEqual(["slot:a"])
+  gate.resolve()
+  await consumer.stop()
+  expect(await rows()).toEqual([])
+  expect(errors).toEqual(["returns", "throws"].includes(end) ? [] : ["conflict"])
+})
+
+test("the slot of a dead process is deleted once its lease has ended", async () => {
+  const { jobs, kill } = start()
+  await jobs.send("a", { group: "a" })
+  jobs.consume(never, { groupConcurrency: 1 })
+  await pause(1_000)
+  kill()
+  await pause(31_000)
+  expect(await start().jobs.deleteGroup("a")).toBe(1)
+  expect(await rows()).toEqual([])
+})
+
+test("a held group leaves no row, and the id of another group's message stays in use", async () => {
+  const { jobs } = start()
+  for (let i = 0; i < 140; i++) await jobs.send("a", { group: "a" })
+  await jobs.send("later", { group: "a", delay: "1h" })
+  const consumer = jobs.consume(() => Promise.reject(new Error("no")), { keepOrder: true, retry: "1h" })
+  await pause(1_000)
+  await consumer.stop()
+  expect((await jobs.status()).heldGroupCount).toBe(1)
+  await jobs.send("b", { group: "b", id: "a/1" })
+  expect(await jobs.deleteGroup("a", { idPrefix: "a/" })).toBe(141)
+  await jobs.send("duplicate", { id: "a/1" })
+  expect(await jobs.counts()).toEqual({ ...none, waiting: 1 })
+  expect([await jobs.cancel("a/1"), await rows()]).toEqual([true, []])
+})
+
+test.each([false, true])("a damaged message is found by its remains: as a dead letter %p", async (isDead) => {
+  const { db, jobs } = start()
+  for (const group of ["a", "ab"]) {
+    await jobs.send(group, { group })
+    await jobs.send(group, { group, delay: "1s" })
+  }
+  const keys = await db
+    .in(work.messages)
+    .list({ prefix: ["waiting"] })
+    .keys()
+  await world().store.transaction(async (txn) => {
+    for (const key of keys.map((key) => join(rowsOf("work"), packKey(key)))) {
+      txn.put(key, join(Uint8Array.of(0x1c), await txn.get(key)))
+    }
+  })
+  if (isDead) {
+    await failAll(jobs)
+    expect(events.splice(0).filter(({ type }) => type === "job-dead")).toHaveLength(4)
+    // The next consumer deletes the promotions of the messages that were delayed.
+    await failAll(jobs)
+  }
+  expect([await jobs.deleteGroup("a"), await jobs.deleteGroup("ab")]).toEqual([2, 2])
+  expect(await rows()).toEqual([])
+})
+
+test("deleteGroup refuses a missing name, and gives up on a group that still has a sender", async () => {
+  const { jobs } = start()
+  await expect(jobs.deleteGroup(undefined)).rejects.toThrow("the group must be a non-empty string")
+  for (const idPrefix of ["", undefined]) {
+    await expect(jobs.deleteGroup("a", { idPrefix })).rejects.toThrow("idPrefix must be a non-empty string")
+  }
+  const transaction = async (body, options) => {
+    await jobs.send("again", { group: "a" })
+    return world().store.transaction(body, options)
+  }
+  const deleting = world().process({}, { transaction }).in(work).deleteGroup("a")
+  await expect(deleting).rejects.toThrow("keeps getting new messages")
+})
