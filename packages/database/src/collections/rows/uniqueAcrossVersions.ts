@@ -42,6 +42,8 @@ export interface NewRow {
 
 /** Each write reads a collection of up to this many rows, if they fit into one page. */
 const smallRowsMax = 256
+const isSmall = (rows: number, bytes: number): boolean => rows <= smallRowsMax && bytes <= pageBytesMax
+const bytesOf = (rows: ReadonlyArray<Entry>): number => rows.reduce((sum, [, value]) => sum + value.length, 0)
 
 export const hasSeveralForms = (definition: AnyCollection, shape: Shape): boolean =>
   oldestOf(definition, shape) < definition.migrations.length || suspendedIn(shape.stored).length > 0
@@ -78,8 +80,7 @@ const rowsIfSmall = async (reader: KvSnapshot, collection: string): Promise<Read
   for await (const page of entryPages(reader, tuplesWith(rowsOf(collection)), smallRowsMax + 1, false)) {
     rows.push(...page)
   }
-  const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0)
-  return rows.length <= smallRowsMax && bytes <= pageBytesMax ? rows : undefined
+  return isSmall(rows.length, bytesOf(rows)) ? rows : undefined
 }
 
 /** A new row whose values in the index `field` have changed. `values` are those of the form of `version`. */
@@ -165,15 +166,20 @@ class UniqueCheck {
     // Two writers of a value conflict at this key, even if they use different indexes, or one of them uses none.
     for (const { values } of claims) for (const value of values) txn.delete(join(sharedKey, value))
     if (!this.needsAllRows && (await this.checkIrregular(claims, kept))) return
-    // Later writes may rely on the shared scan, so it must get these rows even if this write does not use it.
-    if (this.needsAllRows && kept.length > 0 && this.shape.shapes.irregular?.hasScan(definition))
-      await this.checkIrregular([], kept)
     // Write a shared key, so that two transactions that both scan all rows conflict. Neither scan would see the other
     // transaction's new rows.
     txn.delete(sharedKey)
+    let [count, bytes] = [0, 0]
     for await (const page of entryPages(txn, tuplesWith(rowsOf(definition.name)), Number.POSITIVE_INFINITY, false)) {
       await this.compare(page)
+      count += page.length
+      bytes += bytesOf(page)
     }
+    if (!this.needsAllRows || kept.length === 0) return
+    // Later writes may rely on the shared scan, so it must get these rows even if this write does not use it. Start it
+    // if necessary, because a scan that another write starts before this one commits would miss them.
+    const isUsed = !isSmall(count, bytes) && this.forms.unlisted(await needsOf(definition)).length > 0
+    if (isUsed || this.shape.shapes.irregular?.hasScan(definition)) await this.checkIrregular([], kept)
   }
 
   /** Checks the rows that the indexes can have missed. Returns false if they are not known. */

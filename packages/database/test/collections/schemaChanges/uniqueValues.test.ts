@@ -563,6 +563,22 @@ describe("a unique field that a pending migration does not list", () => {
     expect(await reasonOf(newer.insert(-1, { team: 2, a: "v7" }))).toBe("taken")
   })
 
+  test("is checked against an irregular row whose update was still open when another write began the scan", async () => {
+    const unique = [["team", "a"]]
+    const migrations = [{ up: (row) => ({ ...row, a: row.a.toLowerCase() }), down: (row) => row }]
+    const newer = rows({ unique: [...unique, "code"], migrations })
+    await db.in(rows({ unique })).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
+    const [patched, inserted] = [Promise.withResolvers(), Promise.withResolvers()]
+    const update = db.transaction(async (tx) => {
+      patched.resolve(await tx.in(newer).patch(7, { team: 2, code: "c" }))
+      await inserted.promise
+    })
+    await patched.promise
+    inserted.resolve(await db.in(newer).insert(-2, { team: 9, a: "x" }))
+    await update
+    expect(await reasonOf(db.in(newer).insert(-1, { team: 2, a: "v7" }))).toBe("taken")
+  })
+
   test("is folded in a large collection", async () => {
     await fill(300)
     expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
