@@ -1,11 +1,17 @@
 /** Runs with the preload twoCopies.ts, from twoCopies.system.test.ts. */
 import { expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { z } from "zod"
 import { CollectionError, collection, KvError, open, queue, UnrecoverableError } from "../src/index.ts"
 import { openSql } from "../src/sql.ts"
 import { advanceClock } from "../src/testing.ts"
 
 const notes = collection("notes", { key: [Number], value: z.object({ text: z.string() }), unique: ["text"] })
+
+/** The query avoids the preload's mock, so this is the second copy's `open`. */
+const { open: openInSecond } = await import("../src/open.ts?second")
 
 test("openSql names the setting that leaves one copy", async () => {
   await using db = await open()
@@ -36,4 +42,30 @@ test("an UnrecoverableError makes a dead letter at the first attempt", async () 
   mails.consume(() => Promise.reject(new UnrecoverableError("no address")))
   await died.promise
   expect(await Array.fromAsync(mails.dead())).toMatchObject([{ value: "tea", attempts: 1 }])
+})
+
+test("a row from one copy's database is not transformed again by the other's", async () => {
+  const value = z.object({ password: z.string().transform((text) => `#${text}`) })
+  const users = collection("users", { key: [Number], value })
+  await using db = await open()
+  await using other = await openInSecond()
+  await db.in(users).put(1, { password: "tea" })
+  await other.in(users).put(1, await db.in(users).get(1))
+  expect(await other.in(users).get(1)).toEqual({ password: "#tea" })
+})
+
+test("a job can send its own id through the other copy's database", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "reefkv-copies-"))
+  using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
+  await using db = await open(directory)
+  const dropped = []
+  await using other = await openInSecond(directory, {
+    onEvent: (event) => event.type === "send-dropped" && dropped.push(event)
+  })
+  const polls = queue("polls", { value: z.number() })
+  const sent = Promise.withResolvers()
+  await db.in(polls).send(1, { id: "poll" })
+  db.in(polls).consume(async () => sent.resolve(await other.in(polls).send(2, { id: "poll", delay: "1h" })))
+  await sent.promise
+  expect(dropped).toEqual([])
 })

@@ -14,15 +14,26 @@ export interface CallingJob {
   readonly timedOut: AbortSignal | undefined
 }
 
+interface Shared {
+  /**
+   * Holds the current job. It is created only for the first job with a timeout or an id, because before Node 24 an
+   * AsyncLocalStorage slows down all promises.
+   */
+  context?: AsyncLocalStorage<CallingJob | undefined>
+}
+
 /**
- * Holds the current job. It is created only for the first job with a timeout or an id, because before Node 24 an
- * AsyncLocalStorage slows down all promises.
+ * The context is kept on the global object, because a handler can call a database that another copy of the package has
+ * opened. Increase the number whenever `CallingJob` changes.
  */
-let context: AsyncLocalStorage<CallingJob | undefined> | undefined
+const key = Symbol.for("reefkv/callingJob/1")
+const holder: typeof globalThis & { [key]?: Shared } = globalThis
+holder[key] ??= {}
+const shared = holder[key]
 
 export const runAsJob = <A>(job: CallingJob, body: () => A): A => {
-  context ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<CallingJob | undefined>()
-  return context.run(job, body)
+  shared.context ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)<CallingJob | undefined>()
+  return shared.context.run(job, body)
 }
 
 /**
@@ -31,17 +42,20 @@ export const runAsJob = <A>(job: CallingJob, body: () => A): A => {
  */
 export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
   if (typeof body !== "function") return body
-  const job = context?.getStore()
-  return (tx) => (context === undefined || context.getStore() === job ? body(tx) : context.run(job, body, tx))
+  const job = shared.context?.getStore()
+  return (tx) => {
+    const { context } = shared
+    return context === undefined || context.getStore() === job ? body(tx) : context.run(job, body, tx)
+  }
 }
 
-export const callingJobSerial = (): Serial | undefined => context?.getStore()?.serial
+export const callingJobSerial = (): Serial | undefined => shared.context?.getStore()?.serial
 
 /**
  * Returns the timeout signal of the calling job. Returns undefined once the job has timed out, so that its handler can
  * still clean up in a transaction.
  */
 export const callingJobSignal = (): AbortSignal | undefined => {
-  const signal = context?.getStore()?.timedOut
+  const signal = shared.context?.getStore()?.timedOut
   return signal?.aborted === false ? signal : undefined
 }

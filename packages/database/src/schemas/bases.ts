@@ -35,7 +35,7 @@ class Existing {
  * Attaches a base to an existing object as a private field. A private field is as invisible as an entry of a WeakMap,
  * but a WeakMap would slow down garbage collection for long lists.
  */
-class Carrier extends Existing {
+class OwnCarrier extends Existing {
   readonly #base: Base
 
   constructor(object: object, base: Base) {
@@ -47,6 +47,15 @@ class Carrier extends Existing {
     return typeof value === "object" && value !== null && #base in value ? value.#base : undefined
   }
 }
+
+/**
+ * All copies of the package use one class, because a row that one copy has read can be written through another.
+ * Increase the number whenever `Base` or anything in it changes.
+ */
+const key = Symbol.for("reefkv/bases/1")
+const holder: typeof globalThis & { [key]?: typeof OwnCarrier } = globalThis
+holder[key] ??= OwnCarrier
+const Carrier = holder[key]
 
 export const { baseOf } = Carrier
 
