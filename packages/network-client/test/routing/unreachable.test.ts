@@ -176,6 +176,27 @@ test.each([
   expect([searches, message]).toEqual([[], expect.stringContaining("a:1 answers, but its leader at b:1")])
 })
 
+test("a call that has used up its time elsewhere does not report the scheduler as unavailable", async () => {
+  // The answer is still on its way when the call ends.
+  const leader = { channel: { address: "a:1", bidi: () => ({ write() {}, cancel() {} }) } }
+  const connection = {
+    times: { attemptMs: 1_000 },
+    clusterId: () => 1n,
+    addresses: () => ["a:1"],
+    current: () => leader
+  }
+  const { reason } = await run(
+    Effect.gen(function* () {
+      const pd = yield* pdClientOver(connection, { timeoutMs: 1_000, refusedMs: 1_000 })
+      const call = yield* Effect.forkChild(Effect.flip(pd.timestamp(0)))
+      yield* turn
+      yield* TestClock.adjust(1)
+      return yield* Fiber.join(call)
+    })
+  )
+  expect(reason).toBe("deadline")
+})
+
 test("a host that is not known is named, and a write to it was not sent", () => {
   const error = new GrpcError({ code: GrpcCode.unavailable, message: "Name resolution failed for target dns:s1:20160" })
   expect(storeProblem(1, "s1:20160", error)).toBe("store 1 at s1:20160 is not a known host")

@@ -299,6 +299,8 @@ test.each([
     const server = await withRights(file, before)
     written(file, "[server]\n[db]\nserver = true\n")
     await until("the new name", () => levelOf(server, "db") === "server")
+    written(file, "[server]\n[db]\nserver = true\n[other]\nserver = true\n")
+    await until("an unrelated change", () => levelOf(server, "other") === "server")
     expect(levelOf(server, "server")).toBe("server")
     await server.install(leaf({ subject: "/CN=db" }))
     const notices = Context.get(server.context, Notices)
