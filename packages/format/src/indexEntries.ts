@@ -11,6 +11,7 @@ import {
   eachElement,
   fieldsOfIndex,
   type IndexOptions,
+  isFoldedAt,
   optionsOfIndex,
   plainNameOf,
   stepsOf,
@@ -35,7 +36,7 @@ export interface Index {
  */
 export const entriesPerRowMax = 1_000
 
-interface Field extends IndexOptions {
+interface Field extends Omit<IndexOptions, "foldedAt"> {
   readonly name: string
   /** The steps of the field's path, or undefined if the field is a simple property. */
   readonly steps: ReadonlyArray<string> | undefined
@@ -56,7 +57,13 @@ const fieldsIn = (index: string): ReadonlyArray<Field> => {
     const options = optionsOfIndex(index)
     fields = fieldsOfIndex(index).map((name, i, names) => {
       const [steps, first] = [stepsOf(name), names.indexOf(name)]
-      return { name, steps: steps?.length === 1 ? undefined : steps, twinAt: first < i ? first : undefined, ...options }
+      return {
+        name,
+        steps: steps?.length === 1 ? undefined : steps,
+        twinAt: first < i ? first : undefined,
+        ignoreCase: isFoldedAt(options, first),
+        nulls: options.nulls
+      }
     })
     if (parsed.size >= parsedMax) parsed.clear()
     parsed.set(index, fields)

@@ -16,9 +16,10 @@ export interface IndexWithOptions<On> {
   readonly on: On
   /**
    * Compares strings without regard to their case, or to whether their accents are composed. Rows keep their own
-   * spelling.
+   * spelling. `true` applies to all fields of `on`, including a tenant's id. A list, such as `["name"]`, applies only to
+   * the fields that it names.
    */
-  readonly ignoreCase?: boolean | undefined
+  readonly ignoreCase?: boolean | ReadonlyArray<On extends ReadonlyArray<infer Field> ? Field : On> | undefined
   /**
    * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first. A search with `to` leaves
    * them out, unless it has `from: null`. A unique index can have several of them.
@@ -30,7 +31,10 @@ export interface IndexWithOptions<On> {
 export type IndexFields = FieldNames | IndexWithOptions<FieldNames>
 
 export interface IndexOptions {
+  /** True if the index ignores the case of any field. */
   readonly ignoreCase: boolean
+  /** The positions of those fields in ascending order, unless they are all fields. */
+  readonly foldedAt?: ReadonlyArray<number>
   readonly nulls: boolean
 }
 
@@ -39,34 +43,60 @@ const noOptions: IndexOptions = { ignoreCase: false, nulls: false }
 export const isWithOptions = (index: IndexFields): index is IndexWithOptions<FieldNames> =>
   typeof index === "object" && index !== null && !Array.isArray(index)
 
-/**
- * Returns the stored name of an index, which is its field, or its fields as a JSON array. An index with options always
- * uses the array, followed by a slash and a letter for each option: `["email"]/i`, `["team","leftAt"]/in`.
- */
+/** Returns the stored name of a declared index. */
 export const indexNameOf = (index: IndexFields): string => {
   if (!isWithOptions(index)) return Array.isArray(index) ? JSON.stringify(index) : String(index)
-  const letters = (index.ignoreCase === true ? "i" : "") + (index.nulls === true ? "n" : "")
-  return letters === "" ? indexNameOf(index.on) : `${JSON.stringify([index.on].flat())}/${letters}`
+  const { ignoreCase } = index
+  const fields = [index.on].flat()
+  const nulls = index.nulls === true
+  if (!Array.isArray(ignoreCase)) return indexNameWith(fields, { ignoreCase: ignoreCase === true, nulls })
+  const foldedAt = fields.flatMap((field, at) => (ignoreCase.includes(field) ? at : []))
+  return indexNameWith(fields, { ignoreCase: true, nulls, ...(foldedAt.length < fields.length && { foldedAt }) })
+}
+
+/**
+ * Returns the stored name of an index, which is its field, or its fields as a JSON array. An index with options always
+ * uses the array, followed by a slash and a letter for each option: `["email"]/i`, `["team","leftAt"]/in`. If it folds
+ * only some fields, the array begins with an empty string and their positions: `["",[1],"tenant","name"]/i`.
+ * foldsInShape.ts explains that form.
+ */
+export const indexNameWith = (fields: ReadonlyArray<string>, { foldedAt, ignoreCase, nulls }: IndexOptions): string => {
+  const letters = (ignoreCase ? "i" : "") + (nulls ? "n" : "")
+  if (letters === "") return fields.length === 1 ? fields.join() : JSON.stringify(fields)
+  return `${JSON.stringify(foldedAt === undefined ? fields : ["", foldedAt, ...fields])}/${letters}`
 }
 
 const nameWithOptions = /^(\[".*"\])\/(i|n|in)$/s
 
 export const hasOptions = (name: string): boolean => name.startsWith("[") && nameWithOptions.test(name)
 
+const partlyFoldedStart = /^\["",\[([\d,]+)\],/
+
+/** True if the index ignores the case of some fields, but not of all. */
+export const isPartlyFolded = (name: string): boolean => hasOptions(name) && partlyFoldedStart.test(name)
+
 export const optionsOfIndex = (name: string): IndexOptions => {
   if (!hasOptions(name)) return noOptions
   const letters = name.slice(name.lastIndexOf("/"))
-  return { ignoreCase: letters.includes("i"), nulls: letters.includes("n") }
+  const options = { ignoreCase: letters.includes("i"), nulls: letters.includes("n") }
+  const foldedAt = partlyFoldedStart.exec(name)?.[1]?.split(",").map(Number)
+  return foldedAt === undefined ? options : { ...options, foldedAt }
 }
 
 export const fieldsOfIndex = (name: string): ReadonlyArray<string> => {
-  if (hasOptions(name)) return JSON.parse(name.slice(0, name.lastIndexOf("/")))
+  if (hasOptions(name)) return JSON.parse(name.slice(0, name.lastIndexOf("/")).replace(partlyFoldedStart, "["))
   return /^\[".*","/s.test(name) ? JSON.parse(name) : [name]
 }
 
-/** The stored name of the index on these fields that has these options. */
-export const indexNameWith = (fields: ReadonlyArray<string>, options: IndexOptions): string =>
-  indexNameOf({ on: fields.length === 1 ? fields.join() : fields, ...options })
+/** True if the index ignores the case of its field at this position. */
+export const isFoldedAt = ({ foldedAt, ignoreCase }: IndexOptions, at: number): boolean =>
+  foldedAt?.includes(at) ?? ignoreCase
+
+/** True if two indexes ignore the case at the same positions. */
+export const foldAlike = (one: string, other: string): boolean => {
+  const [a, b] = [optionsOfIndex(one), optionsOfIndex(other)]
+  return a.ignoreCase === b.ignoreCase && a.foldedAt?.join() === b.foldedAt?.join()
+}
 
 /** The name without the options. Searches, errors and events use it. */
 export const plainNameOf = (name: string): string =>

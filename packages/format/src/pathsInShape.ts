@@ -14,6 +14,14 @@
  * last index on a path. Indexes with options are stored only in `withOptions`, which older releases copy without
  * reading it, so no older release fills or removes them.
  */
+import {
+  type Indexes,
+  indexesExcept,
+  indexesPlus,
+  indexesWhere,
+  withFoldGuard,
+  withoutFoldGuard
+} from "./foldsInShape.ts"
 import { hasOptions, pathsOfIndex } from "./indexPaths.ts"
 
 const pathGuards: ReadonlyArray<string> = [
@@ -34,12 +42,6 @@ const optionGuards: ReadonlyArray<unknown> = [
   // release 8d504068 calls `includes` on each name when it reads.
   ["upgrade_reefkv", { toString: null }]
 ]
-
-interface Indexes {
-  readonly unique: ReadonlyArray<string>
-  readonly index: ReadonlyArray<string>
-  readonly adding: ReadonlyArray<{ readonly field: string; readonly unique: boolean; readonly state: string }>
-}
 
 interface WithPaths {
   readonly paths?: ReadonlyArray<{ readonly field: string; readonly isWhole: boolean }>
@@ -68,20 +70,13 @@ export const isLiteralInShape = ({ literal }: WithLiterals, name: string): boole
 /**
  * Converts a shape to its stored form, with guards. A shape without an index on a path or with options is unchanged.
  */
-export const withGuards = <Shape extends Indexes>(shape: Shape & WithLiterals): object => {
-  const whole = (names: ReadonlyArray<string>, unique: boolean) =>
-    names.map((field) => ({ field, unique, state: "whole" }))
-  const withOptions = [...whole(shape.unique, true), ...whole(shape.index, false), ...shape.adding].filter(
-    ({ field }) => hasOptions(field)
-  )
+export const withGuards = <Shape extends Indexes>(plain: Shape & WithLiterals): object => {
+  const shape = withFoldGuard(plain)
+  const withOptions = indexesWhere(shape, hasOptions)
   if (withOptions.length === 0) return withPathGuards(shape)
-  return withPathGuards({
-    ...shape,
-    unique: shape.unique.filter((name) => !hasOptions(name)),
-    index: [...(optionGuards as ReadonlyArray<string>), ...shape.index.filter((name) => !hasOptions(name))],
-    adding: shape.adding.filter(({ field }) => !hasOptions(field)),
-    withOptions
-  })
+  const others = indexesExcept(shape, hasOptions)
+  const index = [...(optionGuards as ReadonlyArray<string>), ...others.index]
+  return withPathGuards({ ...shape, ...others, index, withOptions })
 }
 
 /** The inverse of `withGuards`. */
@@ -90,15 +85,9 @@ export const withoutGuards = <Shape extends Indexes>(stored: Shape & WithPaths &
   const isGuard = (name: unknown) => withOptions.length > 0 && (Array.isArray(name) || optionGuards.includes(name))
   const index = stored.index.filter((name) => !isGuard(name))
   const { withOptions: _, ...shape } = withoutPathGuards<Shape & WithOptions>({ ...stored, index })
-  const whole = (unique: boolean) =>
-    withOptions.filter((one) => one.state === "whole" && one.unique === unique).map(({ field }) => field)
   // The compiler does not see that a shape without `withOptions` is still a shape.
-  return {
-    ...shape,
-    unique: [...shape.unique, ...whole(true)],
-    index: [...shape.index, ...whole(false)],
-    adding: [...shape.adding, ...withOptions.filter(({ state }) => state !== "whole")]
-  } as unknown as Shape & WithLiterals
+  const rest = shape as unknown as Shape & WithLiterals
+  return withoutFoldGuard({ ...rest, ...indexesPlus(rest, withOptions) })
 }
 
 const withPathGuards = <Shape extends Indexes>({ literal = [], ...shape }: Shape & WithLiterals): object => {

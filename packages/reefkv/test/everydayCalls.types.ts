@@ -176,6 +176,30 @@ export const indexOptions = (db: Database) => {
   collection("posts", { key: [Number], value, index: [{ on: "title", nulls: true }] })
 }
 
+export const foldedFields = (db: Database) => {
+  const options = { key: [Number], value: unchecked<Post>() } as const
+  const table = db.in(
+    collection("posts", {
+      ...options,
+      unique: [{ on: ["author", "slug"], ignoreCase: ["slug"] }],
+      index: ["at", { on: ["place.city", "tags[]"], ignoreCase: ["tags[]"], nulls: true }]
+    })
+  )
+  table.getBy(["author", "slug"], [1, "A"])
+  table.by(["place.city", "tags[]"], [null, "x"])
+  // @ts-expect-error: the index is not unique
+  table.getBy("at", new Date())
+  // @ts-expect-error: the field is not in `on`
+  collection("posts", { ...options, unique: [{ on: ["author", "at"], ignoreCase: ["slug"] }] })
+  // @ts-expect-error: the field is only in the `on` of another index
+  collection("posts", { ...options, index: [{ on: "slug" }, { on: ["author", "at"], ignoreCase: ["slug"] }] })
+  // @ts-expect-error: a single field needs an array too
+  collection("posts", { ...options, index: [{ on: ["author", "slug"], ignoreCase: "slug" }] })
+}
+
+export const genericOptions = <Row, F extends IndexOn<Row>>(on: F, ignoreCase: boolean) =>
+  collection("rows", { key: [Number], value: unchecked<Row>(), index: [{ on, ignoreCase, nulls: true }] })
+
 export const filters = (db: Database) => {
   const table = db.in(posts)
   table.list({ where: (post) => post.place?.city.startsWith("O") })

@@ -20,7 +20,8 @@ import {
   shown,
   textOf,
   tuplesWith,
-  unpackKey
+  unpackKey,
+  withFoldGuard
 } from "@reefkv/format/internal"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
@@ -102,7 +103,7 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
             digests,
             lastId: count + i === 0 ? lastId : undefined,
             // The shape is part of the first row. If it had its own line, every jq filter would have to skip that line.
-            shape: count + i === 0 ? toTagged({ ...withoutReferences(shape), changes: 0 }) : undefined
+            shape: count + i === 0 ? toTagged({ ...withFoldGuard(withoutReferences(shape)), changes: 0 }) : undefined
           })
         )
         yield lines.join("\n")

@@ -31,7 +31,7 @@ export interface StoredIndex {
   readonly isUnique: boolean
   /** True while existing rows are still being added to the index, so that a search can miss them. */
   readonly isFilling: boolean
-  /** The names of its options, if it has any. */
+  /** The names of its options, if it has any. `ignoreCase: name` says that only this field is folded. */
   readonly options?: ReadonlyArray<string>
 }
 
@@ -72,8 +72,11 @@ const textsIn = (value: unknown): ReadonlyArray<string> => listIn(value).filter(
 const fieldsIn = (name: string): ReadonlyArray<string> => unlessForeign(() => textsIn(fieldsOfIndex(name))) ?? [name]
 
 const storedIndex = (name: string, isUnique: boolean, isFilling: boolean): StoredIndex => {
-  const options = Object.entries(optionsOfIndex(name)).flatMap(([option, isSet]) => (isSet ? option : []))
-  return { name, fields: fieldsIn(name), isUnique, isFilling, ...(options.length > 0 ? { options } : {}) }
+  const { foldedAt, ignoreCase, nulls } = optionsOfIndex(name)
+  const fields = fieldsIn(name)
+  const folded = foldedAt === undefined ? "" : `: ${foldedAt.map((at) => fields[at]).join(" and ")}`
+  const options = [...(ignoreCase ? [`ignoreCase${folded}`] : []), ...(nulls ? ["nulls"] : [])]
+  return { name, fields, isUnique, isFilling, ...(options.length > 0 ? { options } : {}) }
 }
 
 /** Parses a list of index entries in a stored shape, and skips the entries that name no index. */
@@ -123,7 +126,8 @@ const shapeIn = (bytes: Uint8Array): FoundShape | undefined => {
     index: textsIn(stored["index"]),
     adding: namedIn(stored["adding"]),
     paths: namedIn(stored["paths"]),
-    withOptions: namedIn(stored["withOptions"])
+    withOptions: namedIn(stored["withOptions"]),
+    partlyFolded: namedIn(stored["partlyFolded"])
   }
   const shape = unlessForeign(() => withoutGuards(guarded)) ?? guarded
   // Leave out the indexes that are being dropped, which are listed in `adding` too.

@@ -5,7 +5,7 @@ import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { foldCase } from "../foldCase.ts"
 import { sortKeysOf } from "../indexEntries.ts"
-import { hasElements, optionsOfIndex, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
+import { hasElements, isFoldedAt, optionsOfIndex, stepsOf, Unindexable, valuesAt } from "../indexPaths.ts"
 import { packKey, problemOf } from "../key.ts"
 import { allCounters, indexOf, join, type Range } from "../layout.ts"
 import { shown } from "../shown.ts"
@@ -89,11 +89,11 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
   }
   const head = indexOf(name, index.name)
   yield* checkPage(name, head, options)
-  const fold = optionsOfIndex(index.name).ignoreCase ? foldCase : undefined
+  const foldOf = (at: number) => (isFoldedAt(optionsOfIndex(index.name), at) ? foldCase : undefined)
   const ranges = yield* rangesOf(
     reads,
     head,
-    values.map((text) => meaningsOf(typedValue(text), undefined, fold))
+    values.map((text, at) => meaningsOf(typedValue(text), undefined, foldOf(at)))
   )
   // An index on an array has an entry for each element, so a row can match several times. Show the row only at its
   // lowest matching entry, as the library does for programs.

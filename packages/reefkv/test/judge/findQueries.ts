@@ -86,17 +86,20 @@ export class FindDraw {
     }
   }
 
-  indexes() {
+  /** With `folds`, most indexes get a list in `ignoreCase`, which is drawn from that stream. */
+  indexes(folds?: Rng) {
     const { rng } = this
     const drawn = Array.from({ length: rng.below(7) }, () => this.fields(rng.between(1, 3)))
     const all = { index: [], unique: [] }
     for (const fields of new Map(drawn.map((one) => [one.join(), one])).values()) {
       const isUnique = (fields.includes("id") || fields.includes("code")) && rng.chance(0.6)
-      all[isUnique ? "unique" : "index"].push({
+      const index = {
         on: fields.length === 1 ? fields[0] : fields,
         nulls: rng.chance(0.4),
         ignoreCase: fields.some((field) => textFields.includes(field)) && rng.chance(0.25)
-      })
+      }
+      const folded = fields.filter((field) => folds?.chance(textFields.includes(field) ? 0.7 : 0.2))
+      all[isUnique ? "unique" : "index"].push(folded.length === 0 ? index : { ...index, ignoreCase: folded })
     }
     return all
   }

@@ -51,7 +51,12 @@ const compare = async (table, sqlite: Database, query: Query): Promise<string | 
 }
 
 /** Asks `queries` questions in each of five states. Returns the first difference, if there is one. */
-export const judgeFind = async (seed: number, rows: number, queries: number): Promise<string | undefined> => {
+export const judgeFind = async (
+  seed: number,
+  rows: number,
+  queries: number,
+  hasLists = false
+): Promise<string | undefined> => {
   const rng = new Rng(`find ${seed} ${rows}`)
   const pauses = new Rng(`pauses ${seed}`)
   using _random = spyOn(Math, "random").mockImplementation(() => pauses.double())
@@ -62,7 +67,7 @@ export const judgeFind = async (seed: number, rows: number, queries: number): Pr
   const draw = new FindDraw(rng, rows)
   const { keyColumns } = draw
   const keys = { key: keyColumns.map(() => Number), ...(rng.chance(0.7) && { keyFields: keyColumns }) }
-  const options = { ...keys, ...draw.indexes() }
+  const options = { ...keys, ...draw.indexes(hasLists ? new Rng(`folds ${seed}`) : undefined) }
   const before = collection("sales", { ...keys, value: older })
   const sales = collection("sales", { ...options, value: newer })
 
@@ -82,7 +87,7 @@ export const judgeFind = async (seed: number, rows: number, queries: number): Pr
       const query = draw.query()
       const difference = await compare(scope.in(sales), sqlite, query).catch(String)
       if (difference === undefined) continue
-      const call = `judgeFind(${seed}, ${rows}, ${queries})`
+      const call = `judgeFind(${seed}, ${rows}, ${queries}, ${hasLists})`
       failure = `${call}, ${state}: ${difference}\n  ${JSON.stringify(options)}\n  ${JSON.stringify(query)}`
     }
   }

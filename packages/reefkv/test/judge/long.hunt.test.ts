@@ -35,7 +35,10 @@ const findSizes = [
 test.each(inPart(findSizes))(
   "find gets SQLite's answers with random indexes and $rows rows",
   async ({ rows, seeds }) => {
-    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) expect(await judgeFind(seed, rows, 10)).toBeUndefined()
+    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+      expect(await judgeFind(seed, rows, 10)).toBeUndefined()
+      if (seed % 3 === 0) expect(await judgeFind(seed, rows, 10, true)).toBeUndefined()
+    }
   },
   timeoutMs
 )

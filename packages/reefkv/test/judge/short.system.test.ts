@@ -44,3 +44,11 @@ test("references refuse the same writes as SQLite's foreign keys", async () => {
     for (const answer of ["done", "missing-parent", "has-children"]) expect(seen).toContain(`${kind} ${answer}`)
   }
 }, 120_000)
+
+test.each([2, 3])(
+  "find gets SQLite's answers with lists in ignoreCase, seed %d",
+  async (seed) => {
+    expect(await judgeFind(seed, 300, 6, true)).toBeUndefined()
+  },
+  120_000
+)

@@ -1,5 +1,5 @@
 /** The types of the fields and paths that an index can name. */
-import type { IndexWithOptions, KeyPart } from "@reefkv/format/internal"
+import type { FieldNames, IndexWithOptions, KeyPart } from "@reefkv/format/internal"
 
 type Ordered = KeyPart | Date | null | undefined
 
@@ -67,6 +67,19 @@ export type IndexOn<Value> =
 
 /** An element of `unique` or `index`. */
 export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>>
+
+type WithOwnFields<Index> = Index extends { readonly on: infer On } ? IndexWithOptions<On> : never
+
+/**
+ * The type of `unique` and `index`. A list in `ignoreCase` can name only fields of its own `on`. The other forms are
+ * spelled out, so that the compiler also accepts them if `Index` is generic.
+ */
+export type DeclaredIndexes<Index> = ReadonlyArray<Index> &
+  NoInfer<
+    ReadonlyArray<
+      FieldNames | (IndexWithOptions<FieldNames> & { readonly ignoreCase?: boolean | undefined }) | WithOwnFields<Index>
+    >
+  >
 
 type PropertyOf<Value, Name> = Value extends unknown ? (Name extends keyof Value ? Value[Name] : never) : never
 type ElementOf<Value> = Value extends Elements<infer Element> ? Element : never

@@ -70,9 +70,19 @@ const checkIndexOptions = (
   if (typeof on !== "string" && !Array.isArray(on)) {
     throw refusal(collection, `an index with options must name its field or fields in "on", got ${shown(on)}`)
   }
-  for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
-    if (value === undefined || typeof value === "boolean") continue
-    throw refusal(collection, `${option} of the index on ${shown(on)} must be true or false, got ${shown(value)}`)
+  const wrong = (option: string, problem: string) =>
+    refusal(collection, `${option} of the index on ${shown(on)} ${problem}`)
+  if (nulls !== undefined && typeof nulls !== "boolean")
+    throw wrong("nulls", `must be true or false, got ${shown(nulls)}`)
+  if (ignoreCase === undefined || typeof ignoreCase === "boolean") return
+  const fields: ReadonlyArray<unknown> = [on].flat()
+  if (!Array.isArray(ignoreCase) || ignoreCase.length === 0) {
+    const got = Array.isArray(ignoreCase) ? "an empty array" : shown(ignoreCase)
+    throw wrong("ignoreCase", `must be true or false, or an array of fields like [${shown(fields.at(-1))}], got ${got}`)
+  }
+  for (const [at, field] of ignoreCase.entries()) {
+    if (!fields.includes(field)) throw wrong("ignoreCase", `names ${shown(field)}, which is not in "on"`)
+    if (ignoreCase.indexOf(field) < at) throw wrong("ignoreCase", `names ${shown(field)} twice`)
   }
 }
 

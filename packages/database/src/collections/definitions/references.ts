@@ -1,5 +1,5 @@
 /** The option `references`: its types, its checks and its stored form. */
-import { optionsOfIndex, shown, stepsOf } from "@reefkv/format/internal"
+import { isFoldedAt, optionsOfIndex, shown, stepsOf } from "@reefkv/format/internal"
 import { type Migrations, oldestVersionOf } from "../../schemas/upgraded.ts"
 import type { IndexPath, ValueAt } from "./IndexOn.ts"
 import { fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
@@ -70,7 +70,7 @@ export const isSameReference = (a: StoredReference, b: StoredReference): boolean
  * index.
  */
 export const serves = (index: string, fields: ReadonlyArray<string>): boolean =>
-  !optionsOfIndex(index).ignoreCase && beginsWith(fieldsOf(index), fields)
+  !fields.some((_, at) => isFoldedAt(optionsOfIndex(index), at)) && beginsWith(fieldsOf(index), fields)
 
 /** Formats the fields for a message, as they are written in a definition. */
 export const shownFields = (fields: ReadonlyArray<string>): string => {

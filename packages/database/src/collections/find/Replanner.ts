@@ -2,6 +2,7 @@
  * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
  * uses size estimates and the `PlanPolicy` of the current run.
  */
+import { isFoldedAt } from "@reefkv/format/internal"
 import type { PlanChoice, PlanPolicy, PlanRotation } from "../../calls/PlanRotation.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
@@ -101,7 +102,7 @@ export class Replanner {
 
   private isPartOfFirst(plan: Plan): boolean {
     const { source } = plan
-    if (source.path.ignoreCase || this.readsBeyondPage(plan)) return false
+    if (source.used.some((_, at) => isFoldedAt(source.path, at)) || this.readsBeyondPage(plan)) return false
     const served = this.fieldsServedBy(source)
     return this.fieldsServedBy(this.first.source).every((field) => served.includes(field))
   }

@@ -2,7 +2,7 @@
  * A source describes how the primary key or an index can serve a `find`. It has a single value for each of the first
  * fields, followed by a list of values or a range for one more field.
  */
-import { hasElements, type IndexOptions, optionsOfIndex } from "@reefkv/format/internal"
+import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "@reefkv/format/internal"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.ts"
@@ -103,19 +103,21 @@ export const fixedValueOf = (conditions: Conditions, terms: ReadonlyArray<Term>,
   typeof on === "string" && !differsInSort(terms, on) ? onlyValueOf(conditions.get(on)) : undefined
 
 const orderOf = (
-  { columns: all, fields, ignoreCase, keyColumns }: AccessPath,
+  path: AccessPath,
   start: number,
   conditions: Conditions,
   terms: ReadonlyArray<Term>
 ): Order | undefined => {
+  const { columns: all, fields, keyColumns } = path
   const differs = (field: string): boolean => differsInSort(terms, field)
-  if (start < fields.length && (ignoreCase || (all !== keyColumns && fields.slice(start).some(differs))))
-    return undefined
+  if (all !== keyColumns && fields.slice(start).some(differs)) return undefined
   const columns: Array<IndexColumn> = []
   const isOpen = (on: unknown): boolean =>
     !columns.includes(on as IndexColumn) && fixedValueOf(conditions, terms, on) === undefined
   let reverse: boolean | undefined
   for (let at = start; at < all.length; at++) {
+    // The order of folded values is not the order of a sort.
+    if (at < fields.length && isFoldedAt(path, at)) break
     const column = all[at] as IndexColumn
     if (isOpen(column)) {
       const wanted = terms.find(({ on }) => isOpen(on)) ?? { on: keyColumns.find(isOpen), reverse: false }
@@ -136,7 +138,7 @@ const orderOf = (
  * key always provides a source.
  */
 export const sourceOf = (path: AccessPath, conditions: Conditions, terms: ReadonlyArray<Term>): Source | undefined => {
-  const { fields, ignoreCase, name, nulls } = path
+  const { fields, name, nulls } = path
   if (!nulls && conditions.get(fields[0] as string)?.values?.has(null) === true) return undefined
   const prefix: Array<Part> = []
   let next: Condition | undefined
@@ -148,7 +150,7 @@ export const sourceOf = (path: AccessPath, conditions: Conditions, terms: Readon
     }
     prefix.push(value)
   }
-  if (next?.values === undefined) next = ignoreCase ? undefined : next
+  if (next?.values === undefined) next = isFoldedAt(path, prefix.length) ? undefined : next
   else if (hasElements(next.field)) {
     const valuesPerSearch = prefix.length + 1 === fields.length ? valuesMax : 1
     if (next.values.size > overlappingSearchesMax * valuesPerSearch) next = undefined
@@ -163,8 +165,10 @@ export const sourceOf = (path: AccessPath, conditions: Conditions, terms: Readon
   if (name !== undefined && usedCount === 0 && order === undefined) return undefined
   const used = fields.slice(0, usedCount)
   const residual: Array<Condition> = []
-  for (const condition of conditions.values())
-    if (ignoreCase || !used.includes(condition.field)) residual.push(condition)
+  for (const condition of conditions.values()) {
+    const at = used.indexOf(condition.field)
+    if (at < 0 || isFoldedAt(path, at)) residual.push(condition)
+  }
   const seeks = next?.values?.size ?? 1
   return { path, conditions, prefix, next, used, residual, seeks, isSparse: usedCount === 0 && !nulls, order }
 }

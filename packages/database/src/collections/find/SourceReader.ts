@@ -157,11 +157,11 @@ export class SourceReader {
 
   /** Returns a finder that yields each row of the source once, in any order. */
   finderOf(source: Source): RowFinder {
-    const { next, path } = source
+    const { next, path, prefix } = source
     if (next?.values === undefined) return this.finderIn(source)
     let values = [...next.values.values()]
     if (path.ignoreCase)
-      values = [...new Map(values.map((value) => [mapKey(this.startOf(path, [value])), value])).values()]
+      values = [...new Map(values.map((value) => [mapKey(this.startOf(path, [...prefix, value])), value])).values()]
     const isByKeys = path.name === undefined && isLookup(source)
     const mayOverlap = hasElements(next.field)
     const count = async (limit: number): Promise<number | undefined> => {

@@ -2,6 +2,7 @@
 import {
   copyOf,
   decodeValue,
+  foldAlike,
   indexNameWith,
   indexOf,
   isLiteralInShape,
@@ -85,7 +86,7 @@ export class Forms {
     return this.usableIn(version).find(
       (name) =>
         fieldsOf(declaredNameOf(name)).join() === fields.join() &&
-        optionsOfIndex(name).ignoreCase === optionsOfIndex(need.field).ignoreCase &&
+        foldAlike(name, need.field) &&
         isFreshIn(stored, { field: declaredNameOf(name), migrations: since, hasDefault: false })
     )
   }
@@ -184,7 +185,7 @@ export class Forms {
   /** Returns the unique indexes in which `form` has the same values, or which have the name of the field. */
   private matching(need: Need, version: number, form: unknown, packed: Uint8Array, values: Values) {
     return this.usableIn(version).filter((name) => {
-      if (optionsOfIndex(name).ignoreCase !== optionsOfIndex(need.field).ignoreCase) return false
+      if (!foldAlike(name, need.field)) return false
       const old = this.valuesIn(declaredNameOf(name), form, packed)
       return old.length > 0 && (declaredNameOf(name) === need.field || areSameEntries(old, values))
     })

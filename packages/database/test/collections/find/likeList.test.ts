@@ -97,17 +97,25 @@ const check = async (table, indexes, declared) => {
   }
 }
 
-test.each([0, 1, 2, 3, 4, 5])(
+/** From this round on, `ignoreCase` is a list of fields. */
+const firstWithLists = 6
+const someOf = (on) => {
+  const first = pick(on)
+  return on.filter((field) => field === first || random(4) === 0)
+}
+
+test.each([0, 1, 2, 3, 4, 5, 6, 7, 8])(
   "random indexes and queries %d",
   async (round) => {
     await using world = await virtualStore()
     const db = world.process()
-    const drawn = some(5, () => [...new Set(some(pick([1, 1, 2, 3]), () => pick(fields)))])
+    const lengths = round < firstWithLists ? [1, 1, 2, 3] : [2, 3]
+    const drawn = some(5, () => [...new Set(some(pick(lengths), () => pick(fields)))])
     const indexes = [...new Map(drawn.map((on) => [on.join(), on])).values()]
     const declared = indexes.map((on) => ({
       on: on.length === 1 ? on[0] : on,
       nulls: random(3) === 0,
-      ignoreCase: random(6) === 0
+      ignoreCase: round < firstWithLists ? random(6) === 0 : someOf(on)
     }))
     const isUnique = ({ on }) => [on].flat().includes("code")
     const rows = collection("rows", {
