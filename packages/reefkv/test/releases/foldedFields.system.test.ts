@@ -163,6 +163,31 @@ for (const [version, commit] of [["0.2", "646aee5a"], ["0.3", "4f46eaab"], ...co
 
     if (minor < 12) return
 
+    test("stores the same bytes for true as today's release does for a list of all fields", async () => {
+      const optionsWith = (ignoreCase) => ({
+        unique: [{ on, ignoreCase }],
+        index: ["tags[]", { on: "age", nulls: true }]
+      })
+      await old.in(oldDefinition(optionsWith(true))).putMany(rows)
+      const before = await bytesOf(db)
+      await world.store.transaction(async (txn) => {
+        for (const [key] of before) txn.delete(key)
+      })
+      await db.in(define(optionsWith(on.toReversed()))).putMany(rows)
+      expect(await bytesOf(db)).toEqual(before)
+    })
+
+    test("records a migration without down, but leaves its rows to today's release", async () => {
+      const migrations = [(row) => ({ ...row, name: `${row.name}!` })]
+      await db.in(define(folding)).putMany(rows)
+      await expect(old.indexed(oldDefinition({ migrations, index: ["name"] }))).rejects.toThrow(advice)
+      const newer = define({ ...folding, migrations })
+      expect(await ids(db.in(newer).by(on, ["A", "ADA!"]))).toEqual([1])
+      await db.indexed(newer)
+      expect(await ids(db.in(newer).by(on, ["A", "ADA!"]))).toEqual([1])
+      expect(await db.checkIndexes(newer)).toMatchObject({ faults: 0 })
+    })
+
     test("is refused in every other way to write", async () => {
       await db.in(define(folding)).putMany(rows)
       const other = released.collection("other", { key: [Number], value: unchecked() })
