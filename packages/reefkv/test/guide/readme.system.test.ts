@@ -23,6 +23,7 @@ const exampleCounts = {
   [guide("live")]: 1,
   [guide("simulate")]: 1,
   [guide("sql")]: 2,
+  [guide("tenants")]: 1,
   [guide("transactions")]: 4,
   [guide("watches")]: 1
 }
