@@ -15,11 +15,11 @@ import { type BrowseFailure, type Collections, collectionRoutes } from "./collec
 import { compact, refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
-import { HeatMap } from "./Heat.ts"
 import { type ConnectKeys, makeKeyAccess } from "./KeyAccess.ts"
 import { makeLiveFeed } from "./LiveFeed.ts"
 import { makeQueueChanges } from "./queueChanges.ts"
 import { regionDetail } from "./regionDetail.ts"
+import { Traffic } from "./Traffic.ts"
 
 const minutesMax = 60
 const scanMax = 1_000
@@ -78,9 +78,9 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
 }): Effect.fn.Return<Dashboard, never, Scope.Scope> {
   const { dashboard, events, hostNames, scheduler } = options
   const clock = yield* Clock.Clock
-  const feed = yield* makeLiveFeed(scheduler, events)
-  const heat = new HeatMap(() => clock.currentTimeMillisUnsafe())
-  const stop = scheduler.observeRegions((region) => heat.onRegion(region))
+  const traffic = new Traffic(() => clock.currentTimeMillisUnsafe())
+  const feed = yield* makeLiveFeed(scheduler, events, traffic)
+  const stop = scheduler.observeRegions((region, replaced) => traffic.onRegion(region, replaced))
   yield* Effect.addFinalizer(() => Effect.sync(stop))
 
   const { connectKeys } = dashboard
@@ -101,7 +101,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
       path: "/dashboard/api/region/:id",
       handler: (_request, { id }) =>
         Effect.flatMap(idParam("the region id", id), (regionId) =>
-          Effect.map(regionDetail(scheduler, feed.events(), regionId), (detail) => compact(detail))
+          Effect.map(regionDetail(scheduler, traffic, feed.events(), regionId), (detail) => compact(detail))
         )
     },
     /** The traffic by key and time during the last `minutes`. The parameter `of` is `writes` or `reads`. */
@@ -114,7 +114,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         if (of !== "writes" && of !== "reads")
           return refuse(400, `of must be writes or reads, got ${JSON.stringify(of)}`)
         return minutes > 0 && minutes <= minutesMax
-          ? Effect.sync(() => compact(heat.read(of, minutes)))
+          ? Effect.sync(() => compact(traffic.heat(of, minutes)))
           : refuse(400, `minutes must be between 1 and ${minutesMax}, got ${JSON.stringify(query.get("minutes"))}`)
       }
     },

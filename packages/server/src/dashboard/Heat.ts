@@ -1,30 +1,45 @@
 /**
- * The traffic of the key space over the last hour, from the heartbeats of the regions. It is always recorded, so that a
- * dashboard page also shows the time before it was opened.
+ * The traffic of the key space over time. It is always recorded, so that a dashboard page also shows the time before it
+ * was opened.
  *
- * Time is divided into columns of `columnMs`, and each column into key ranges. A range counts the keys that were read
- * and written between its start key and the next range's start key. A heartbeat covers the time since the previous
- * heartbeat, so its counts are spread over the columns of that time. A region that splits within a column leaves a part
- * of its traffic at its old start key.
+ * Time is divided into columns, and each column into key ranges. A range counts the keys that were read and written
+ * between its start key and the next range's start key. A sample's counts are spread evenly over its time and
+ * its keys.
  *
  * Memory is bounded: a column that has too many ranges merges neighbours with little traffic. All columns together need
  * at most `columnsMax` × `rangesMax` ranges, some ten megabytes.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
-import { boundText, compareBytes, copyBytes } from "@reefkv/wire"
+import { boundText, compareBytes, compareEnds, copyBytes } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import type { Heat } from "../contract/dashboard.ts"
 
 export const columnMs = 15_000
-const columnsMax = 240
-/** A heartbeat is spread over at most this many columns. */
-const spreadMax = 4
+/** A sample is spread over at most this time. */
+const spreadMsMax = 120_000
 export const rangesMax = 256
+const noEnd = new Uint8Array(0)
+
+/** The keys that were read and written in a key range during a time. An empty end key is +∞. */
+export interface Sample {
+  readonly startKey: Uint8Array
+  readonly endKey: Uint8Array
+  readonly fromMs: number
+  readonly toMs: number
+  readonly reads: number
+  readonly writes: number
+}
+interface Grid {
+  readonly columnMs: number
+  readonly columnsMax: number
+}
 
 type Traffic = "reads" | "writes"
 interface KeyTraffic {
   /** The start key of the range. */
   readonly start: Uint8Array
+  /** The highest end key of the range's samples. It is beyond the next range if a region has split within the column. */
+  end: Uint8Array | undefined
   reads: number
   writes: number
 }
@@ -37,11 +52,17 @@ interface Column {
 const positionOf = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array): number =>
   firstNotBelow(ranges.length, (at) => compareBytes(ranges[at]!.start, key) < 0)
 
-const rangeAt = (ranges: Array<KeyTraffic>, start: Uint8Array): KeyTraffic => {
-  const position = positionOf(ranges, start)
+/** Like `positionOf`, for a key that is at or shortly after the position `from`. */
+const positionFrom = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array, from: number): number => {
+  let position = from
+  while (position < ranges.length && compareBytes(ranges[position]!.start, key) < 0) position++
+  return position
+}
+
+const rangeAt = (ranges: Array<KeyTraffic>, start: Uint8Array, position = positionOf(ranges, start)): KeyTraffic => {
   const found = ranges[position]
   if (found !== undefined && compareBytes(found.start, start) === 0) return found
-  const range = { start: copyBytes(start), reads: 0, writes: 0 }
+  const range = { start, end: undefined, reads: 0, writes: 0 }
   ranges.splice(position, 0, range)
   return range
 }
@@ -68,24 +89,33 @@ export class HeatMap {
   /** Oldest first. Columns without traffic are missing. */
   private columns: Array<Column> = []
   private readonly nowMs: () => number
+  private readonly grid: Grid
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, grid: Grid = { columnMs, columnsMax: 240 }) {
     this.nowMs = nowMs
+    this.grid = grid
   }
 
-  onRegion({ intervalSeconds, keysRead, keysWritten, region }: RegionStatus): void {
-    if (region === undefined || keysRead + keysWritten === 0) return
-    const nowMs = this.nowMs()
-    const newest = Math.floor(nowMs / columnMs)
-    const oldest = Math.floor((nowMs - Math.max(0, intervalSeconds * 1_000 - 1)) / columnMs)
-    const from = Math.max(oldest, newest - spreadMax + 1)
-    const share = 1 / (newest - from + 1)
-    for (let at = from; at <= newest; at++) {
-      const column = this.columnAt(at * columnMs)
-      const range = rangeAt(column.ranges, region.startKey)
-      range.reads += keysRead * share
-      range.writes += keysWritten * share
-      if (region.endKey.length > 0) rangeAt(column.ranges, region.endKey)
+  /** Records a heartbeat's counts as they are. The dashboard corrects them first (Traffic.ts), and calls `add`. */
+  onRegion({ intervalSeconds, keysRead: reads, keysWritten: writes, region }: RegionStatus): void {
+    const toMs = this.nowMs()
+    if (region !== undefined) this.add({ ...region, fromMs: toMs - intervalSeconds * 1_000, toMs, reads, writes })
+  }
+
+  add({ fromMs, reads, toMs, writes, ...keys }: Sample): void {
+    if (reads + writes === 0) return
+    const [startKey, endKey] = [copyBytes(keys.startKey), copyBytes(keys.endKey)]
+    const { columnMs } = this.grid
+    const sinceMs = Math.max(fromMs, toMs - spreadMsMax)
+    const untilMs = Math.max(toMs, sinceMs + 1)
+    for (let startMs = Math.floor(sinceMs / columnMs) * columnMs; startMs < untilMs; startMs += columnMs) {
+      const share = (Math.min(untilMs, startMs + columnMs) - Math.max(sinceMs, startMs)) / (untilMs - sinceMs)
+      const column = this.columnAt(startMs)
+      const range = rangeAt(column.ranges, startKey)
+      range.reads += reads * share
+      range.writes += writes * share
+      if (range.end === undefined || compareEnds(range.end, endKey) < 0) range.end = endKey
+      if (endKey.length > 0) rangeAt(column.ranges, endKey)
       if (column.ranges.length > rangesMax * 2) column.ranges = merged(column.ranges, rangesMax)
     }
   }
@@ -96,35 +126,55 @@ export class HeatMap {
     if (found?.startMs === startMs) return found
     const column: Column = { startMs, ranges: [] }
     this.columns.splice(position + 1, 0, column)
-    const endMs = this.nowMs() - columnsMax * columnMs
+    const endMs = this.nowMs() - this.grid.columnsMax * this.grid.columnMs
     if (this.columns[0]!.startMs < endMs) this.columns = this.columns.filter((one) => one.startMs >= endMs)
     return column
   }
 
-  read(of: Traffic, minutes: number): Heat {
+  /** The result includes the `estimates`, but they are not recorded. */
+  read(of: Traffic, minutes: number, estimates: ReadonlyArray<Sample> = []): Heat {
+    const copy = new HeatMap(this.nowMs, this.grid)
+    const changedMs = Math.min(...estimates.map(({ fromMs }) => fromMs)) - this.grid.columnMs
+    copy.columns = this.columns.map((column) =>
+      column.startMs < changedMs ? column : { ...column, ranges: column.ranges.map((range) => ({ ...range })) }
+    )
+    for (const sample of estimates) copy.add(sample)
+    return copy.toHeat(of, minutes)
+  }
+
+  private toHeat(of: Traffic, minutes: number): Heat {
+    const { columnMs, columnsMax } = this.grid
     const nowMs = this.nowMs()
     const sinceMs = Math.max(nowMs - minutes * 60_000, nowMs - columnsMax * columnMs)
-    const columns = this.columns.filter(({ startMs }) => startMs + columnMs > sinceMs)
+    // A further column is left out until it is a second old, because a shorter time gives no usable rate.
+    const lastMs = Math.max(Math.floor((nowMs - 1_000) / columnMs) * columnMs, this.columns[0]?.startMs ?? 0)
+    const columns = this.columns.filter(({ startMs }) => startMs + columnMs > sinceMs && startMs <= lastMs)
     const first = columns[0]
     if (first === undefined) return { times: [], bounds: [], values: [] }
 
-    let all: Array<KeyTraffic> = [{ start: new Uint8Array(0), reads: 0, writes: 0 }]
+    let all: Array<KeyTraffic> = [{ start: new Uint8Array(0), end: undefined, reads: 0, writes: 0 }]
     for (const { ranges } of columns) {
-      for (const range of ranges) rangeAt(all, range.start)[of] += range[of]
+      let position = 0
+      for (const range of ranges) {
+        position = positionFrom(all, range.start, position)
+        rangeAt(all, range.start, position++)[of] += range[of]
+      }
       if (all.length > rangesMax * 4) all = merged(all, rangesMax * 2)
     }
     const rows = merged(all, rangesMax)
-    const count = Math.floor(nowMs / columnMs) - first.startMs / columnMs + 1
+    const count = (lastMs - first.startMs) / columnMs + 1
     const values = Array.from({ length: count }, () => new Array<number>(rows.length).fill(0))
     for (const { ranges, startMs } of columns) {
       const seconds = Math.max(1, Math.min(columnMs, nowMs - startMs) / 1_000)
       const column = values[(startMs - first.startMs) / columnMs]!
+      let from = 0
       ranges.forEach((range, at) => {
         if (range[of] === 0) return
-        const next = ranges[at + 1]
-        // Spread the range's traffic evenly over the rows that it covers.
-        const from = rowOf(rows, range.start)
-        const to = next === undefined ? rows.length : Math.max(from + 1, positionOf(rows, next.start))
+        // Spread the range's traffic evenly over the rows that it covers, from the row that contains its start key.
+        while (from + 1 < rows.length && compareBytes(rows[from + 1]!.start, range.start) <= 0) from++
+        const next = ranges[at + 1]?.start ?? noEnd
+        const end = range.end !== undefined && compareEnds(range.end, next) > 0 ? range.end : next
+        const to = end.length === 0 ? rows.length : positionFrom(rows, end, from + 1)
         const rate = range[of] / seconds / (to - from)
         for (let row = from; row < to; row++) column[row]! += rate
       })
@@ -135,11 +185,4 @@ export class HeatMap {
       values: values.map((column) => column.map((rate) => Math.round(rate * 10) / 10))
     }
   }
-}
-
-/** The row that contains the key. The first row starts at the empty key. */
-const rowOf = (rows: ReadonlyArray<KeyTraffic>, key: Uint8Array): number => {
-  const position = positionOf(rows, key)
-  const found = rows[position]
-  return found !== undefined && compareBytes(found.start, key) === 0 ? position : position - 1
 }

@@ -21,9 +21,10 @@ import type { HttpRequest, HttpResponse, HttpStream } from "../port/HttpServer.t
 import { type HttpRefusal, refuse } from "../port/Routes.ts"
 import { type Change, ChangeLog } from "./ChangeLog.ts"
 import { ClusterEvents } from "./ClusterEvents.ts"
-import { backupRow, operatorRow, replicationRow, schedulerRow, storeRow } from "./rows.ts"
+import { backupRow, operatorRow, regionRow, replicationRow, schedulerRow, storeRow } from "./rows.ts"
 import { Snapshot } from "./Snapshot.ts"
 import { makeStoreStreams } from "./StoreStreams.ts"
+import type { Traffic } from "./Traffic.ts"
 
 const lingerMs = 30_000
 /** Finding problems looks at every region, so it is done in every fourth iteration only. */
@@ -42,11 +43,12 @@ export interface LiveFeed {
 
 export const makeLiveFeed = Effect.fnUntraced(function* (
   scheduler: SchedulerServiceShape,
-  processEvents: ProcessEvents
+  processEvents: ProcessEvents,
+  traffic: Traffic
 ): Effect.fn.Return<LiveFeed, never, Scope.Scope> {
   const clock = yield* Clock.Clock
   const nowMs = () => clock.currentTimeMillisUnsafe()
-  const snapshot = new Snapshot()
+  const snapshot = new Snapshot((status) => regionRow(traffic.withRates(status)))
   const log = new ChangeLog(nowMs() * 1_000)
   const events = new ClusterEvents(nowMs)
   const streams = yield* makeStoreStreams((row) => events.add(row))
@@ -88,6 +90,10 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   /** Sends to all pages what has changed since the last call. */
   const sendChange = Effect.gen(function* () {
     const lists = yield* readLists
+    for (const id of traffic.takeExpired()) {
+      const region = yield* scheduler.region(id)
+      if (region !== undefined) snapshot.onRegion(region, [])
+    }
     const text = snapshot.change(nowMs(), lists, events.take())
     if (text === undefined) return
     const message = changeMessage(log.add(text))

@@ -19,6 +19,11 @@ export class Snapshot {
   private readonly marked = new Map<number, RegionStatus>()
   private readonly removed = new Set<number>()
   private readonly lists = new Map<ListName, string>()
+  private readonly toRow: typeof regionRow
+
+  constructor(toRow = regionRow) {
+    this.toRow = toRow
+  }
 
   /** Marks a region as possibly changed. Must not throw or wait, because the scheduler calls it for each heartbeat. */
   onRegion(region: RegionStatus, replaced: ReadonlyArray<number>): void {
@@ -45,7 +50,7 @@ export class Snapshot {
     }
     const changed: Array<string> = []
     for (const [id, status] of this.marked) {
-      const json = JSON.stringify(regionRow(status))
+      const json = JSON.stringify(this.toRow(status))
       if (this.rows.get(id) === json) continue
       this.rows.set(id, json)
       changed.push(json)
@@ -87,7 +92,7 @@ export class Snapshot {
     const id = status.region?.id ?? 0
     const known = this.rows.get(id)
     if (known !== undefined) return known
-    const json = JSON.stringify(regionRow(status))
+    const json = JSON.stringify(this.toRow(status))
     // Do not cache a marked row: the connected pages do not have it yet, and `change` would skip it as unchanged.
     if (!this.marked.has(id)) this.rows.set(id, json)
     return json

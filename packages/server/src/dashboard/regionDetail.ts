@@ -5,6 +5,7 @@ import type { EventRow, RegionDetail } from "../contract/dashboard.ts"
 import { refuse } from "../port/Routes.ts"
 import { regionRow } from "./rows.ts"
 import { storeJson } from "./storeJson.ts"
+import type { Traffic } from "./Traffic.ts"
 
 const leadersMax = 50
 
@@ -42,6 +43,7 @@ const leadersOf = (regionId: number, events: ReadonlyArray<EventRow>): RegionDet
 
 export const regionDetail = Effect.fnUntraced(function* (
   scheduler: SchedulerServiceShape,
+  traffic: Traffic,
   events: ReadonlyArray<EventRow>,
   regionId: number
 ) {
@@ -54,7 +56,7 @@ export const regionDetail = Effect.fnUntraced(function* (
     { concurrency: 2 }
   )
   const detail: RegionDetail = {
-    region: regionRow(status),
+    region: regionRow(traffic.withRates(status)),
     lastIndex: leader?.last_index ?? 0,
     commitIndex: leader?.commit_index ?? 0,
     appliedIndex: leader?.applied_index ?? 0,

@@ -25,7 +25,8 @@ const storeStates: Readonly<Record<metapb.StoreState, StoreRow["state"]>> = {
 export const storeRow = ({ liveness, stats, store, ...status }: StoreStatus): StoreRow => {
   const { endTimestamp = 0, startTimestamp = 0 } = stats?.interval ?? {}
   const seconds = Math.max(1, endTimestamp - startTimestamp)
-  const rate = (bytes: number | undefined): number => Math.round((bytes ?? 0) / seconds)
+  // The last heartbeat of a silent store says nothing about the present.
+  const rate = (bytes = 0): number => (liveness === "alive" ? Math.round(bytes / seconds) : 0)
   const disk = diskOf({ stats, store })
   return {
     id: store.id,

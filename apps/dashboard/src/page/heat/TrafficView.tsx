@@ -3,7 +3,7 @@ import type { Heat } from "@reefkv/server/dashboard"
 import { useState } from "react"
 import { type Span, whole, zoomed } from "../map/layout.ts"
 import { Choice } from "../parts/Choice.tsx"
-import { clock, rate } from "../parts/format.ts"
+import { clock, rate, rateOf } from "../parts/format.ts"
 import { ZoomButtons } from "../parts/ZoomButtons.tsx"
 import { api } from "../state/api.ts"
 import { positionOfKey } from "../state/cluster.ts"
@@ -13,7 +13,8 @@ import { useCluster, usePolled } from "../state/useLive.ts"
 import { HeatPicture } from "./HeatPicture.tsx"
 import type { HeatCell } from "./paintHeat.ts"
 
-const POLL_MS = 10_000
+/** The longer periods have columns of 15 seconds, and cost the scheduler more. */
+const POLL_MS = { m5: 2_000, m15: 5_000, m60: 5_000 } as const
 const ROWS_IN_VIEW_MIN = 4
 const ranges = { m5: "5 min", m15: "15 min", m60: "1 hour" } as const
 const sides = { writes: "writes", reads: "reads" } as const
@@ -24,11 +25,12 @@ const describe = (heat: Heat, { column, row }: HeatCell): string =>
 export const TrafficView = () => {
   const { regions } = useCluster()
   const [of, setOf] = useState<keyof typeof sides>("writes")
-  const [range, setRange] = useState<keyof typeof ranges>("m60")
+  const [range, setRange] = useState<keyof typeof ranges>("m5")
   const [span, setSpan] = useState<Span>(whole)
   const [at, setAt] = useState<HeatCell>()
-  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), POLL_MS)
+  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), POLL_MS[range])
   const rows = Math.max(1, (heat?.bounds.length ?? 0) - 1)
+  const newest = heat?.values.at(-1)?.reduce((sum, value) => sum + value, 0)
   const known =
     heat !== undefined && at !== undefined && at.row < rows && at.column < heat.values.length ? at : undefined
 
@@ -49,6 +51,11 @@ export const TrafficView = () => {
         <ZoomButtons span={span} onZoom={zoom} onWhole={() => setSpan(whole)} />
       </div>
       <HeatPicture heat={heat} span={span} at={known} onAt={setAt} onOpen={openRegion} onZoom={zoom} />
+      {newest !== undefined && (
+        <p className="caption">
+          The newest column, at the right edge, has {rateOf(newest, of === "reads" ? "read" : "write")} in total.
+        </p>
+      )}
       <p className="caption" id="heat-cell" aria-live="polite">
         {error !== ""
           ? error
@@ -56,7 +63,7 @@ export const TrafficView = () => {
             ? describe(heat, known)
             : heat?.times.length === 0
               ? `No ${of} in this period.`
-              : "A rising line means that keys are accessed in ascending order, as in a bulk load. A horizontal line is a hot range."}
+              : "A region's traffic is drawn evenly over its keys. So a bulk load is a block whose lower edge rises as regions split off. A horizontal band is a hot range."}
       </p>
     </section>
   )

@@ -10,7 +10,7 @@ const LEVELS = 64
 const LABEL_EVERY = 34
 const TIME_EVERY = 120
 const MINUTE_MS = 60_000
-const SCALE = { width: 96, height: 8 }
+const SCALE = { width: 96, height: 8, label: 114 }
 
 export interface HeatCell {
   readonly column: number
@@ -80,7 +80,7 @@ export const paintHeat = (
   context.imageSmoothingEnabled = false
   context.drawImage(cellsOf(heat, levels, most), 0, top, columns, shown, left, 0, width - left, tall)
   paintAxes(context, palette, heat, span, { left, width, tall })
-  paintScale(context, palette, levels, most, width - SCALE.width - 60, tall + 15)
+  paintScale(context, palette, levels, most, width - SCALE.width - SCALE.label, tall + 15)
   if (at === undefined) return
   const cellWidth = (width - left) / columns
   const cellHeight = tall / shown
@@ -107,7 +107,7 @@ const paintAxes = (
   }
   const lastMs = heat.times.at(-1)! - heat.times[0]!
   const second = (lastMs * TIME_EVERY) / (width - left) < MINUTE_MS ? ({ second: "2-digit" } as const) : {}
-  for (let x = left; x < width - SCALE.width - TIME_EVERY; x += TIME_EVERY) {
+  for (let x = left; x < width - SCALE.width - SCALE.label - TIME_EVERY / 2; x += TIME_EVERY) {
     const time = new Date(heat.times[0]! + ((x - left) / (width - left)) * lastMs)
     const text = time.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit", ...second })
     context.fillText(text, x, tall + 15)
@@ -132,5 +132,5 @@ const paintScale = (
     )
   }
   context.fillStyle = palette.muted
-  context.fillText(rate(most), left + SCALE.width + 6, middle)
+  context.fillText(`peak cell ${rate(most)}`, left + SCALE.width + 6, middle)
 }
