@@ -34,7 +34,7 @@ export const split = (world: World, region: Region, key?: string): void => {
   const cut = key ?? between(region.start, region.end)
   region.bytes = Math.round(region.bytes / 2)
   region.keys = Math.round(region.keys / 2)
-  world.emit("SplitChecked", `region ${region.id} is larger than 96 MB`, at)
+  world.emit("SplitChecked", `region ${region.id} is larger than 96 MiB`, at)
   world.emit("SplitAsked", `region ${region.id} requests a split at ${cut}`, at)
   world.later(250, () => {
     world.emit("SplitIdsGiven", `region ${region.id} gets id ${created} for its new neighbour`, at)

@@ -1,7 +1,7 @@
 /** The key space, its regions and where their peers are. Mouse, touch and keyboard do the same three things: point, open, zoom. */
 import type { RegionRow } from "@reefkv/server/dashboard"
 import { type KeyboardEvent, type PointerEvent, useEffect, useLayoutEffect, useRef, useState } from "react"
-import { bytes, counted, rate } from "../parts/format.ts"
+import { bytes, counted, rateOf } from "../parts/format.ts"
 import { onKey } from "../parts/onKey.ts"
 import { usePointed } from "../parts/pointed.ts"
 import { positionOf } from "../state/cluster.ts"
@@ -25,7 +25,7 @@ const CLICK_ZOOM = 0.1
 const describe = (region: RegionRow): string =>
   `Region ${region.id}, from ${startName(region.start)} to ${endName(region.end)}: ${
     region.leaderStoreId === 0 ? "no leader" : `led by store ${region.leaderStoreId}`
-  }, about ${bytes(region.bytes)}, ${rate(region.readKeysRate)} reads, ${rate(region.writeKeysRate)} writes`
+  }, about ${bytes(region.bytes)}, ${rateOf(region.readKeysRate, "read")}, ${rateOf(region.writeKeysRate, "write")}`
 
 export const RegionMap = ({ selectedId }: { readonly selectedId: number }) => {
   const cluster = useCluster()

@@ -1,5 +1,5 @@
 /** Numbers and times as people read them. */
-const units = ["B", "KB", "MB", "GB", "TB", "PB"]
+const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]
 
 export const bytes = (value: number): string => {
   let unit = 0
@@ -20,15 +20,18 @@ const rateNumber = (value: number): string => (value > 0 && value < 1 ? "<1" : s
 
 export const rate = (value: number): string => `${rateNumber(value)}/s`
 
-/** A rate with the name of what is counted, such as `12 reads/s`. */
-export const rateOf = (value: number, noun: string): string => `${rateNumber(value)} ${noun}/s`
+/** A rate with the name of what is counted, such as `12 reads/s`. `noun` is the singular. */
+export const rateOf = (value: number, noun: string): string =>
+  `${rateNumber(value)} ${noun}${value > 0 && Math.round(value) <= 1 ? "" : "s"}/s`
 
 /**
  * Rates arrive with the regions' heartbeats, seconds after the commits that the page lists. A zero would contradict
  * that list, so it is left out.
  */
 export const traffic = (reads: number, writes: number): string => {
-  const parts = Object.entries({ reads, writes }).flatMap(([name, value]) => (value > 0 ? rateOf(value, name) : []))
+  const parts = Object.entries({ read: reads, write: writes }).flatMap(([name, value]) =>
+    value > 0 ? rateOf(value, name) : []
+  )
   return parts.length === 0 ? "" : `${parts.join(", ")}.`
 }
 

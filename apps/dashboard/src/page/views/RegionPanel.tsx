@@ -9,7 +9,7 @@ import {
   transferQuestion,
   useAsk
 } from "../parts/ask.ts"
-import { bytes, clock, rateOf, whole } from "../parts/format.ts"
+import { bytes, clock, counted, rateOf } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"
 import { Term } from "../parts/Term.tsx"
 import { api } from "../state/api.ts"
@@ -58,11 +58,11 @@ const Facts = ({ region }: { readonly region: RegionRow }) => (
     </dd>
     <dt>Size</dt>
     <dd>
-      about {bytes(region.bytes)} and {whole(region.keys)} keys (estimated)
+      about {bytes(region.bytes)} and {counted(region.keys, "key")} (estimated)
     </dd>
     <dt>Traffic</dt>
     <dd>
-      {rateOf(region.readKeysRate, "reads")}, {rateOf(region.writeKeysRate, "writes")}
+      {rateOf(region.readKeysRate, "read")}, {rateOf(region.writeKeysRate, "write")}
     </dd>
     <dt>
       <Term name="epoch">Epoch</Term>

@@ -2,6 +2,7 @@
 import type { OperatorRow } from "@reefkv/server/dashboard"
 import { duration } from "../parts/format.ts"
 import { Term } from "../parts/Term.tsx"
+import { balancerText } from "../parts/words.ts"
 import { regionLink } from "../state/route.ts"
 import { storiesOf } from "../state/stories.ts"
 import { useCluster } from "../state/useLive.ts"
@@ -56,7 +57,7 @@ export const SchedulingView = () => {
           {schedulers.map((scheduler) => (
             <div key={scheduler.name}>
               <dt>{scheduler.name}</dt>
-              <dd>{scheduler.paused ? "paused" : scheduler.idleBecause === "" ? "active" : scheduler.idleBecause}</dd>
+              <dd>{balancerText(scheduler)}</dd>
             </div>
           ))}
         </dl>
