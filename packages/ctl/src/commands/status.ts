@@ -16,10 +16,11 @@ import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
 import { type Cleanup, cleanupLines, cleanupOfReports } from "../cleanup.ts"
 import { clientsOf } from "../client.ts"
+import { freeText, leastFreeText } from "../diskSpace.ts"
 import { switchFlag } from "../flags.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
 import { needsLook, queueLines } from "../queueLines.ts"
-import { clusterHealth, print, root } from "../root.ts"
+import { clusterHealth, pdApi, print, root } from "../root.ts"
 import { directoryHealth } from "./directoryStatus.ts"
 
 /** The most ids that one line lists; further ids are only counted. `--json` lists up to 100. */
@@ -84,15 +85,13 @@ const headline = (
   ]
 }
 
-const show = (health: ClusterHealth, { cleanup, queues }: Stored): string => {
+const show = (health: ClusterHealth, space: string | undefined, { cleanup, queues }: Stored): string => {
   const { is_on_one_machine, paused_balancers: paused = [], problems, regions, schedulers = [], stores } = health
   const silent = stores.count - stores.alive
   const storeParts = [
     `${stores.alive} of ${stores.count} send heartbeats`,
     ...(stores.leaving === 0 ? [] : [`${stores.leaving} being removed`]),
-    stores.capacity_bytes === 0
-      ? "no disk reported"
-      : `${bytesText(stores.available_bytes)} of ${bytesText(stores.capacity_bytes)} free`
+    ...(space === undefined ? [] : [space])
   ]
   // An empty region reports one byte, because 0 means that its size is unknown.
   const bytes = regions.keys === 0 && regions.bytes <= regions.count ? 0 : regions.bytes
@@ -131,6 +130,13 @@ const orNote = <A, E extends { readonly message: string }, R>(
     }),
     Effect.catch(({ message }) => Effect.as(Console.error(`note: ${note}: ${terminalLine(message)}`), undefined))
   )
+
+const readSpace = ({ stores }: ClusterHealth) => {
+  if (stores.capacity_bytes === 0) return Effect.succeed("no disk reported")
+  if (stores.count === 1) return Effect.succeed(freeText(stores.available_bytes, stores.capacity_bytes))
+  const all = Effect.flatMap(pdApi, (api) => api.stores)
+  return orNote(Effect.map(all, leastFreeText), "the disk space was not read")
+}
 
 interface Stored {
   readonly queues: ReadonlyArray<QueueOverview>
@@ -178,13 +184,14 @@ export const status = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ forRestart }) {
-    const { data } = yield* root
+    const { data, json } = yield* root
     const health = Option.isSome(data) ? yield* directoryHealth(data.value) : yield* clusterHealth
     const { cleanup: read, queues } = serves(health) ? yield* readStored : nothingStored
     const cleanup: Cleanup = { ...("stores" in health && health.cleanup), ...read }
+    const space = "stores" in health && !json ? yield* readSpace(health) : undefined
     const hasCleanup = Object.keys(cleanup).length > 0
     yield* print({ ...health, ...(hasCleanup && { cleanup }), ...(queues.length > 0 && { queues }) }, () =>
-      "stores" in health ? show(health, { cleanup, queues }) : showDirectory(health, { cleanup, queues })
+      "stores" in health ? show(health, space, { cleanup, queues }) : showDirectory(health, { cleanup, queues })
     )
     const passes = health.is_well || (forRestart && health.problems.every(allowsRestart))
     if (!passes) return yield* new CtlError({ message: "" })

@@ -99,6 +99,7 @@ export const clusterStatusJson = ({
       count: members.length,
       alive: alive.length,
       leaving: members.filter(({ store }) => store.state === metapb.StoreState.Offline).length,
+      // Sums over the stores, so a disk counts once for each store on it.
       capacity_bytes: sum((store) => diskOf(store).capacity),
       available_bytes: sum((store) => diskOf(store).available)
     },
