@@ -236,7 +236,7 @@ aging
 
 grow
   --megabytes N          rows of the embedded database that becomes three instances (default ${growDefaults.megabytes})
-  --region-megabytes N   the size into which the nodes split regions, to scale a small run down
+  --region-megabytes N   the size in MiB into which the nodes split regions, to scale a small run down
   --engine NAME          sqlite or rocksdb (default ${growDefaults.engine})
 
 steady

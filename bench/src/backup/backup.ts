@@ -6,12 +6,14 @@
  *
  * The backup is the command that operators run, as a process of its own. Its speed is compared with the plain file on the same disk.
  */
+
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { mkdtemp, open, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { connect, type Kv } from "@reefkv/client"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
 import { type Engine, startReef } from "../cluster/reefkv.ts"
@@ -196,7 +198,7 @@ export const benchBackup = async (options: BackupOptions): Promise<void> => {
       ]
     ]
     console.log(
-      `\n${options.engine}, ${alone[0]?.megabytes.toFixed(0)} MB, ${options.concurrency} callers, medians of ${options.rounds} rounds`
+      `\n${options.engine}, ${alone[0]?.megabytes.toFixed(0)} MB, ${counted(options.concurrency, "caller")}, medians of ${counted(options.rounds, "round")}`
     )
     console.log(table(["", "", "ratio", "goal"], rows))
     await writeJson(options.json, { bench: "backup", environment: environment(undefined), options, rows })

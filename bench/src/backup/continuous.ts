@@ -6,9 +6,11 @@
  * - The embedded database then stays open and idle until the end.
  * - sizes.ts measures a backup and a restore of two sizes.
  */
+
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { counted } from "@reefkv/wire/internal"
 import { connect, type Database, open } from "reefkv"
 import { median } from "../cluster/closedLoop.ts"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"
@@ -181,7 +183,9 @@ export const benchContinuous = async (options: BackupOptions, parts: ReadonlyArr
       "0"
     ])
   }
-  console.log(`\ncontinuous backup, ${options.concurrency} callers, ${trialsPerRound * options.rounds} trials`)
+  console.log(
+    `\ncontinuous backup, ${counted(options.concurrency, "caller")}, ${trialsPerRound * options.rounds} trials`
+  )
   console.log(table(["", "", "ratio", "goal"], rows))
   await writeJson(options.json, { bench: "continuous backup", environment: environment(undefined), options, rows })
 }

@@ -1,8 +1,10 @@
 /** `bench burst`: the peak memory and the longest hold of the event loop, while an embedded store works on many rows. */
+
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import { buildPackage } from "../embedded/buildPackage.ts"
 import { nodeOnPath } from "../embedded/firstWrites.ts"
@@ -85,6 +87,6 @@ const print = (results: ReadonlyArray<Result>, { keys, rounds }: BurstOptions): 
       ["  this ÷ the other", ...ratios]
     ]
   })
-  console.log(`\n${keys} rows, each burst in a new process; medians of ${rounds} rounds`)
+  console.log(`\n${keys} rows, each burst in a new process; medians of ${counted(rounds, "round")}`)
   console.log(table(["burst", "idle MB", "peak MB", "longest hold, ms", "ms", "CPU ms"], rows))
 }

@@ -3,6 +3,7 @@
  * run. The measurements are interleaved (A B C A B C …), so that other load on the machine affects all systems equally. Shows
  * medians and the ratio of each ReefKV cluster to etcd.
  */
+import { counted } from "@reefkv/wire/internal"
 import { memoryOf } from "../process/procfs.ts"
 import { seedDefault } from "../process/seeded.ts"
 import { type Environment, environment, environmentLine, table, writeJson } from "../report.ts"
@@ -110,7 +111,7 @@ const targetOf = (row: ClusterRow): number | undefined =>
 
 const print = (rows: ReadonlyArray<ClusterRow>, options: ClusterBenchOptions): void => {
   console.log(
-    `\n${options.valueBytes}-byte values, ${options.keys} keys, ${options.rounds} interleaved rounds of ${options.seconds} s, medians, ` +
+    `\n${options.valueBytes}-byte values, ${options.keys} keys, ${counted(options.rounds, "interleaved round")} of ${options.seconds} s, medians, ` +
       `${options.regions === 1 ? "default settings" : `${options.regions} regions`}; CPU time per key in µs, of all servers and of the client`
   )
   console.log(

@@ -6,9 +6,11 @@
  * serializer for Deno KV on Bun. ReefKV runs as the built package, because importing the sources is several times
  * slower.
  */
+
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import { otherName } from "../cluster/systems.ts"
 import { versionTable } from "../cluster/versions.ts"
@@ -130,7 +132,7 @@ const print = (results: ReadonlyArray<Result>, rounds: number): void => {
     })
   const header = ["task", ...libraryNames, "× Deno KV", "× lmdb"]
   console.log(
-    `\nmilliseconds, medians of ${rounds} rounds; then how many times as fast as the others "reefkv, files" is`
+    `\nmilliseconds, medians of ${counted(rounds, "round")}; then how many times as fast as the others "reefkv, files" is`
   )
   console.log(table(header, rows("ms")))
   console.log("\nthe same in CPU time of all threads, which other programs on the machine change less")

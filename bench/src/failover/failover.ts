@@ -2,11 +2,13 @@
  * `bench failover`: what the loss of one of three nodes costs a client, and what the group costs while all is well. The signalled
  * node leads all regions, and every other time the schedulers too. The signalled member of etcd is its leader.
  */
+
 import { rmSync } from "node:fs"
 import { mkdtemp } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
@@ -191,7 +193,7 @@ const compareRates = async (clients: readonly [Kv, Kv], { concurrency, rounds, s
     all.push({ operation, nodes: median(rates[0]!), oneScheduler: median(rates[1]!) })
   }
   print(
-    `Per second, with ${concurrency} callers: medians of ${rounds} rounds`,
+    `Per second, with ${counted(concurrency, "caller")}: medians of ${counted(rounds, "round")}`,
     ["operation", "three nodes", "one scheduler", "ratio", "goal"],
     all.map((one) => [one.operation, one.nodes, one.oneScheduler, one.nodes / one.oneScheduler, rateGoal])
   )

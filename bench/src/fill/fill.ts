@@ -3,6 +3,7 @@
  * systems run one after the other, each without a pause: in a pause an engine could finish work that it had put off, and the next
  * tenth would look too fast.
  */
+import { counted } from "@reefkv/wire/internal"
 import { etcdVersion } from "../cluster/etcd.ts"
 import type { ClusterRow } from "../cluster/interleaved.ts"
 import { type Entrant, entrantsOf, etcdName, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"
@@ -97,7 +98,7 @@ const fill = async (target: Target, keys: number): Promise<ReadonlyArray<Tenth>>
 
 const print = (rows: ReadonlyArray<Tenth>, keys: number): void => {
   console.log(
-    `\n${keys} scattered keys with ${valueBytes}-byte values, batches of ${batchSize} from ${callers} callers, for each tenth; ` +
+    `\n${keys} scattered keys with ${valueBytes}-byte values, batches of ${batchSize} from ${counted(callers, "caller")}, for each tenth; ` +
       "memory of the largest server, CPU time of all servers"
   )
   if (keys < keysForSteadyRates) console.log(`The rates are rough: they need at least ${keysForSteadyRates} keys.`)

@@ -1,4 +1,5 @@
 /** Single gets of a system that `bench fill` has filled: of a few keys, which its caches hold, and of all keys. */
+import { counted } from "@reefkv/wire/internal"
 import { closedLoop } from "../cluster/closedLoop.ts"
 import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"
 import type { Target } from "../cluster/Target.ts"
@@ -49,7 +50,7 @@ export const measureReads = async (
 }
 
 export const printReads = (rows: ReadonlyArray<ClusterRow>): void => {
-  console.log(`\nsingle gets afterwards, medians of ${rounds} rounds`)
+  console.log(`\nsingle gets afterwards, medians of ${counted(rounds, "round")}`)
   console.log(
     table(
       ["system", "of", "c", "keys/s", "÷ etcd", "p99 ms", "server µs", "errors"],

@@ -4,55 +4,58 @@ import type { Compared } from "./against.ts"
 import { type Row, titleOf } from "./Runner.ts"
 import { type MicroResult, samplesMin } from "./results.ts"
 
-const print = (header: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>, legend: string): void => {
-  if (rows.length > 0) console.log(`\n${table(header, rows)}\n\n${legend}`)
+const print = (header: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>, legend?: string): void => {
+  if (rows.length > 0) console.log(`\n${table(header, rows)}${legend === undefined ? "" : `\n\n${legend}`}`)
 }
 
 const percent = (value: number | undefined): string => (value === undefined ? "-" : `${value.toFixed(0)}%`)
 const margin = (value: number): string => (value < 1000 ? `±${value.toFixed(1)}%` : "over 1000%")
 
+/** Each figure is printed once. With several engines, their times stand side by side, and the rest in a further table. */
 export const printResults = (results: ReadonlyArray<MicroResult>): void => {
+  const variants = [...new Set(results.map(({ variant }) => variant))].filter((variant) => variant !== "")
+  const compared = variants.length < 2 ? [] : results.filter(({ variant }) => variant !== "")
+  const alone = results.filter((result) => !compared.includes(result))
   print(
-    ["benchmark", "item", "µs", "per second", "margin", "samples", "CPU", "blocked", "waits for"],
-    results.map((result) => [
-      titleOf(result),
-      result.unit,
-      result.p50Micros,
-      result.itemsPerSecond,
-      margin(result.marginPercent),
-      result.samples.toLocaleString("en-US"),
-      percent(result.cpuPercent),
-      percent(result.blockedPercent),
-      result.waitsForDisk ? "disk" : ""
-    ]),
+    ["benchmark", "item", ...variants.flatMap((variant) => [`${variant} µs`, "per second"])],
+    Array.from(
+      Map.groupBy(compared, ({ name }) => name),
+      ([name, row]) => [
+        name,
+        row[0]?.unit,
+        ...variants.flatMap((variant) => timesOf(row.find((one) => one.variant === variant)))
+      ]
+    )
+  )
+  print(
+    ["benchmark", "item", "µs", "per second", ...samplingHeader],
+    alone.map((result) => [titleOf(result), result.unit, ...timesOf(result), ...samplingOf(result)])
+  )
+  print(
+    ["how the engines were measured", ...samplingHeader],
+    compared.map((result) => [titleOf(result), ...samplingOf(result)])
+  )
+  console.log(
     [
-      "µs is the median time of one item. The rate comes from the mean, so it includes the calls that stall.",
+      "\nµs is the median time of one item. The rate comes from the mean, so it includes the calls that stall.",
       `The margin of error is that of the mean, at 95% confidence. A sample is one call, and a row has at least ${samplesMin}.`,
       "CPU is the time of all threads, as a share of the wall time. Blocked is the share in which the calling thread",
       "waited for the disk or for another thread. If the two add up to much less than 100%, the machine was busy."
     ].join("\n")
   )
-  printSideBySide(results.filter(({ variant }) => variant !== ""))
   printFootprints(results)
 }
 
-const printSideBySide = (results: ReadonlyArray<MicroResult>): void => {
-  const variants = [...new Set(results.map(({ variant }) => variant))]
-  if (variants.length < 2) return
-  const rows = Array.from(
-    Map.groupBy(results, ({ name }) => name),
-    ([name, row]) => [
-      name,
-      row[0]?.unit,
-      ...variants.flatMap((variant) => {
-        const result = row.find((one) => one.variant === variant)
-        return [result?.p50Micros, result?.itemsPerSecond]
-      })
-    ]
-  )
-  const header = variants.flatMap((variant) => [`${variant} µs`, "per second"])
-  print(["benchmark", "item", ...header], rows, "These are the engines' figures from above, side by side.")
-}
+const timesOf = (result: MicroResult | undefined): ReadonlyArray<Cell> => [result?.p50Micros, result?.itemsPerSecond]
+
+const samplingHeader = ["margin", "samples", "CPU", "blocked", "waits for"]
+const samplingOf = (result: MicroResult): ReadonlyArray<Cell> => [
+  margin(result.marginPercent),
+  result.samples.toLocaleString("en-US"),
+  percent(result.cpuPercent),
+  percent(result.blockedPercent),
+  result.waitsForDisk ? "disk" : ""
+]
 
 const printFootprints = (results: ReadonlyArray<MicroResult>): void =>
   print(

@@ -2,6 +2,7 @@
  * `bench mixed`: YCSB's workloads on three servers of each system, in alternating rounds. The light client sends the requests,
  * because YCSB's own clients would use more CPU time than the servers.
  */
+import { counted } from "@reefkv/wire/internal"
 import { closedLoop } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
 import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"
@@ -62,7 +63,7 @@ export const benchMixed = async (options: MixedOptions): Promise<void> => {
 
 const print = (rows: ReadonlyArray<ClusterRow>, options: MixedOptions): void => {
   console.log(
-    `\n${options.records} records of 1 KB, ${options.concurrency} callers, ${options.rounds} rounds of ${options.seconds} s, medians; ` +
+    `\n${options.records} records of 1 KB, ${counted(options.concurrency, "caller")}, ${counted(options.rounds, "round")} of ${options.seconds} s, medians; ` +
       "CPU time for each request in µs, of all servers and of the client"
   )
   for (const name of options.workloads) console.log(`${name}: ${workloads[name].about}`)

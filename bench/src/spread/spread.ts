@@ -9,9 +9,11 @@
  * clusters run one at a time, and the others are frozen meanwhile, because their heartbeats would take CPU time. Each cluster
  * first gets 15 s of load, so that its hot code is compiled.
  */
+
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import type { DefaultCluster } from "../cluster/defaultNodes.ts"
 import { interleaved } from "../cluster/interleaved.ts"
@@ -123,7 +125,7 @@ const comparePuts = (
       return [row.system, regions, row.keysPerSecond, ratio, row.p99Ms, row.serverCpuMicros, ...perPut]
     })
     return {
-      title: `puts from ${concurrency} callers, medians of ${rounds} interleaved rounds of ${seconds} s; the last four columns are per put`,
+      title: `puts from ${counted(concurrency, "caller")}, medians of ${counted(rounds, "interleaved round")} of ${seconds} s; the last four columns are per put`,
       header: ["system", "regions", "puts/s", "÷ one region", "p99 ms", "server µs", "entries", "syncs", "messages"],
       rows: await Promise.all(rows)
     }

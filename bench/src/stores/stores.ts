@@ -2,9 +2,11 @@
  * `bench stores`: one node with one store and with two, and one replica of each region. The client needs a part of a core too, so a
  * small machine shows less than the CPU time of a key allows. That time gives the rate of a larger machine.
  */
+
 import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { counted } from "@reefkv/wire/internal"
 import { closedLoop, type LoadResult, median } from "../cluster/closedLoop.ts"
 import { openControl, settleTimeoutMs } from "../cluster/control.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
@@ -115,7 +117,7 @@ export const benchStores = async (options: StoresOptions): Promise<void> => {
     (cores * 1e6) / one.server
   ])
   console.log(
-    `\n${options.concurrency} callers, ${regions} regions, medians of ${options.rounds} rounds\n${table(header, rows)}`
+    `\n${counted(options.concurrency, "caller")}, ${counted(regions, "region")}, medians of ${counted(options.rounds, "round")}\n${table(header, rows)}`
   )
   await writeJson(options.json, { bench: "stores", environment: env, options, results })
 }

@@ -3,10 +3,12 @@
  * operations alternate, so that other load on the machine affects all of them equally. With `--against` the same client also calls a
  * cluster of the other checkout. The two isolations are also compared on an embedded store with files.
  */
+
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv, type KvSnapshot, open as openEmbedded } from "@reefkv/client"
+import { counted } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import { type EtcdTarget, etcdVersion, startEtcd } from "../cluster/etcd.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
@@ -82,7 +84,7 @@ export const benchTxn = async (options: TxnBenchOptions): Promise<void> => {
       const rows = rowsOf(measured)
       results.push({ engine, rows })
       console.log(
-        `\n${engine}, ${options.concurrency} callers, ${valueBytes}-byte values, medians of ${options.rounds} rounds`
+        `\n${engine}, ${counted(options.concurrency, "caller")}, ${valueBytes}-byte values, medians of ${counted(options.rounds, "round")}`
       )
       console.log(table(["operation", "system", "per second", "ratio", "goal", "server µs", "client µs"], rows))
       const versions = versionTable(measured.filter(({ system }) => system !== embeddedName))

@@ -2,11 +2,13 @@
  * `bench watch`: what many watches and live queries cost (manyWatches.ts), and what an open dashboard costs. For the
  * dashboard, two clusters get the same load in alternating rounds, and one of them is watched the whole time.
  */
+
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
 import { readEventStream } from "@reefkv/server"
+import { counted } from "@reefkv/wire/internal"
 import { Effect, Fiber } from "effect"
 import { median } from "../cluster/closedLoop.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"
@@ -71,7 +73,9 @@ export const benchWatch = async (options: WatchOptions): Promise<void> => {
       const cpu = rounds.map((all) => median(all.map(({ serverMicros }) => serverMicros)))
       rows.push([operation, rates[0], rates[1], ratio, ratioGoal, cpu[0], cpu[1]])
     }
-    console.log(`\n${options.engine}, ${options.concurrency} callers; the page received ${messages} messages`)
+    console.log(
+      `\n${options.engine}, ${counted(options.concurrency, "caller")}; the page received ${messages} messages`
+    )
     const head = ["operation", "per second", "watched", "ratio", "goal", "server µs", "watched"]
     console.log(table(head, rows))
     await writeJson(options.json, {

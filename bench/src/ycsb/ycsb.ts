@@ -10,6 +10,7 @@
 import { readdirSync, statSync } from "node:fs"
 import { mkdtemp } from "node:fs/promises"
 import { join } from "node:path"
+import { counted } from "@reefkv/wire/internal"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
 import { ownRoot } from "../cluster/reefkv.ts"
@@ -176,7 +177,7 @@ const withRatios = (rows: ReadonlyArray<Row>) =>
 
 const print = (rows: ReturnType<typeof withRatios>, { concurrency, records, rounds, seconds, stores }: YcsbOptions) => {
   console.log(
-    `\n${records} records of 1 KB, ${concurrency} threads, medians of ${rounds} rounds of ${seconds} s; ` +
+    `\n${records} records of 1 KB, ${counted(concurrency, "thread")}, medians of ${counted(rounds, "round")} of ${seconds} s; ` +
       `conflicts and failures do not count as operations${stores === undefined ? "" : `; stores: ${stores}`}`
   )
   const peer = stores === undefined ? etcdName : tikvName
