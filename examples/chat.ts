@@ -90,7 +90,18 @@ const respond = async (db: Database, request: IncomingMessage, response: ServerR
   }
 }
 
-const page = `<!doctype html><title>Chat</title>
+const page = `<!doctype html><html lang="en"><title>Chat</title>
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<style>
+  :root { color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif }
+  body { max-width: 32rem; margin: 2rem auto; padding: 0 1rem; overflow-wrap: anywhere }
+  input, button { font: inherit; padding: 0.4rem 0.8rem; border: 1px solid #8888; border-radius: 0.4rem }
+  button { background: #0b6e7a; color: white; cursor: pointer; white-space: nowrap }
+  ul { padding: 0; list-style: none }
+  li { padding: 0.4rem 0; border-bottom: 1px solid #8884 }
+  form { display: grid; grid-template-columns: 1fr 2fr auto; gap: 0.5rem }
+  input { min-width: 0 }
+</style>
 <h1>Chat</h1>
 <p>Active: <span></span></p>
 <ul></ul>

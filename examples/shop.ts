@@ -79,13 +79,25 @@ const respond = async (db: Database, request: IncomingMessage, response: ServerR
   }
 }
 
-const page = `<!doctype html><title>Shop</title>
+const page = `<!doctype html><html lang="en"><title>Shop</title>
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<style>
+  :root { color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif }
+  body { max-width: 32rem; margin: 2rem auto; padding: 0 1rem; overflow-wrap: anywhere }
+  input, button { font: inherit; padding: 0.4rem 0.8rem; border: 1px solid #8888; border-radius: 0.4rem }
+  button { background: #0b6e7a; color: white; cursor: pointer; white-space: nowrap }
+  button:disabled { opacity: 0.4; cursor: default }
+  table { width: 100%; border-collapse: collapse; font-variant-numeric: tabular-nums }
+  td { padding: 0.6rem 0; border-bottom: 1px solid #8884 }
+  td + td { padding-left: 0.8rem; text-align: right; white-space: nowrap }
+</style>
 <h1>Shop</h1>
-<p>Your name: <input id="customer" value="Ada"></p>
+<p><label>Your name: <input id="customer" value="Ada"></label></p>
 <table></table>
-<p id="result"></p>
+<p id="result" role="status"></p>
 <script>
   const table = document.querySelector("table")
+  const euros = new Intl.NumberFormat("en", { style: "currency", currency: "EUR" })
   const buy = async (product) => {
     const order = JSON.stringify({ product, customer: customer.value, count: 1 })
     const response = await fetch("/orders", { method: "POST", body: order })
@@ -96,12 +108,13 @@ const page = `<!doctype html><title>Shop</title>
     const { id, name, cents, stock } = JSON.parse(data)
     const row = document.getElementById(id) ?? table.insertRow()
     row.id = id
-    row.replaceChildren(name + ", " + cents / 100 + " €, " + stock + " left ")
+    row.replaceChildren()
+    for (const text of [name, euros.format(cents / 100), stock + " left"]) row.insertCell().textContent = text
     const button = document.createElement("button")
     button.textContent = "Buy"
     button.disabled = stock === 0
     button.onclick = () => buy(id)
-    row.append(button)
+    row.insertCell().append(button)
   }
   // The browser reconnects by itself, but not after an error status, such as a proxy's 502 during a restart.
   const listen = () => {
