@@ -6,6 +6,7 @@ import { isIP } from "node:net"
 import { hostname } from "node:os"
 import { readPem } from "@reefkv/grpc"
 import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
+import { counted } from "@reefkv/wire/internal"
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, messageOf } from "../CtlError.ts"
@@ -63,7 +64,7 @@ const lossOf = Effect.fnUntraced(function* (
     const before = renew ? lifeDaysOf(yield* certificateIn(folder, name)) : 0
     return before > days
       ? [
-          `${cert} is now valid for ${days} days instead of ${before}. To keep its lifetime, renew it with --days ${before}.`
+          `${cert} is now valid for ${counted(days, "day")} instead of ${before}. To keep its lifetime, renew it with --days ${before}.`
         ]
       : []
   }
@@ -71,7 +72,7 @@ const lossOf = Effect.fnUntraced(function* (
   const isServer = name === "server"
   const ofHosts = isServer ? `, and only for the hosts ${[...new Set(["localhost", ...hosts])].join(", ")}` : ""
   return [
-    `${cert} was created anew: it is valid for ${days} days${ofHosts}. If the deleted certificate had more, run the command again with --renew, --days${isServer ? " and --hosts" : " and --clients"}.`
+    `${cert} was created anew: it is valid for ${counted(days, "day")}${ofHosts}. If the deleted certificate had more, run the command again with --renew, --days${isServer ? " and --hosts" : " and --clients"}.`
   ]
 })
 

@@ -1,6 +1,8 @@
 /** `get`, `put`, `delete`, `scan`. */
+
 import { syncOutput } from "@reefkv/disk"
 import { nextKey } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { Console, Effect, FileSystem, Option, Stream } from "effect"
 import { Argument, CliError, Command, Flag } from "effect/cli"
 import { findApiVersion } from "../apiVersion.ts"
@@ -35,7 +37,10 @@ export const get = Command.make(
       const files = yield* FileSystem.FileSystem
       yield* files.writeFile(file.value, value).pipe(Effect.mapError(fileFailed(file.value)))
       yield* onFile(file.value, async () => syncOutput(file.value))
-      yield* print({ ...bytesJson("key", key), written_bytes: value.length }, () => `${value.length} bytes written`)
+      yield* print(
+        { ...bytesJson("key", key), written_bytes: value.length },
+        () => `${counted(value.length, "byte")} written`
+      )
     } else if ((yield* root).json) {
       yield* printJson(JSON.stringify({ ...bytesJson("key", key), ...bytesJson("value", value) }, null, 2))
     } else yield* printData(showValue(value))

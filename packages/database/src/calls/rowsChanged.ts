@@ -2,8 +2,10 @@
  * Builds the errors of calls that commit in several transactions. Such an error reports the number of committed rows in
  * `rowsChanged`.
  */
+
 import { KvError } from "@reefkv/client"
 import { partlyWritten } from "@reefkv/client/internal"
+import { counted } from "@reefkv/wire/internal"
 import { CollectionError } from "../errors/errors.ts"
 import { copyOfError } from "./callerStack.ts"
 
@@ -11,19 +13,19 @@ import { copyOfError } from "./callerStack.ts"
  * The errors on which this module has set `rowsChanged`. On any other thrown object, a property of that name belongs to
  * the program.
  */
-const counted = new WeakSet<object>()
+const withCount = new WeakSet<object>()
 
 /** Sets `rowsChanged` on the thrown value itself, if that is possible, and returns the value. */
 export const withRowsChanged = (error: unknown, count: number): unknown => {
   if (typeof error !== "object" || error === null) return error
-  const isOurs = error instanceof KvError || error instanceof CollectionError || counted.has(error)
+  const isOurs = error instanceof KvError || error instanceof CollectionError || withCount.has(error)
   if (!isOurs && "rowsChanged" in error) return error
   // Remove an outdated count, because a program can throw the same object repeatedly. Both `Reflect` calls do nothing
   // if the object is frozen.
   if (count === 0) Reflect.deleteProperty(error, "rowsChanged")
   else
     Reflect.defineProperty(error, "rowsChanged", { value: count, configurable: true, enumerable: true, writable: true })
-  counted.add(error)
+  withCount.add(error)
   return error
 }
 
@@ -45,7 +47,11 @@ export const afterPart = (error: unknown, count: number, done: string): unknown 
 export const afterDeletes = (error: unknown, count: number): unknown =>
   count === 0
     ? error
-    : afterPart(error, count, `${count} rows were deleted before that; call clear again for the others`)
+    : afterPart(
+        error,
+        count,
+        `${counted(count, "row was", "rows were")} deleted before that; call clear again for the others`
+      )
 
 /**
  * Returns the error of a schema change that has rewritten `count` rows. Repeating such a call is always safe, so the

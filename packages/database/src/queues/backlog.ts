@@ -1,4 +1,5 @@
 /** Lists the messages that have not ended, deletes a backlog, and ends the delay of a message. */
+
 import { checkOptions } from "@reefkv/client/internal"
 import {
   attemptsOf,
@@ -16,6 +17,7 @@ import {
   stateOf
 } from "@reefkv/format/internal"
 import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
+import { counted } from "@reefkv/wire/internal"
 import { afterPart } from "../calls/rowsChanged.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
 import { makeTableReader } from "../collections/tables/makeTableReader.ts"
@@ -203,7 +205,9 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
     }
     return count
   } catch (error) {
-    throw count === 0 ? error : afterPart(error, count, `${count} messages were purged before that`)
+    throw count === 0
+      ? error
+      : afterPart(error, count, `${counted(count, "message was", "messages were")} purged before that`)
   } finally {
     hold?.release()
   }

@@ -1,6 +1,8 @@
 /** Builds the error messages for an address that the cluster advertises, but that this client cannot reach. */
+
 import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import type { StoreId } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { errnoOf, isConnectionRefused, isNotConnected, isUnknownHost, tlsProblemOf } from "./grpcTexts.ts"
 
 /**
@@ -43,7 +45,10 @@ export const unreachableStores = (
   problems: ReadonlyMap<StoreId, string>,
   hasAnswered: (id: StoreId) => boolean = () => false
 ): string => {
-  const more = problems.size > storesNamedMax ? `; ${problems.size - storesNamedMax} more stores fail too` : ""
+  const more =
+    problems.size > storesNamedMax
+      ? `; ${counted(problems.size - storesNamedMax, "more store fails", "more stores fail")} too`
+      : ""
   const isOne = problems.size === 1
   const ids = [...problems.keys()]
   const answered = ids.find(hasAnswered)

@@ -1,8 +1,10 @@
 /** Copies rows as they are stored, with their expiry. No schema runs, so nothing is stripped or transformed again. */
+
 import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeValue, join, type KeyPart, msOf, type Range, type Row, rowsOf, shown, unpackKey } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
+import { counted } from "@reefkv/wire/internal"
 import { afterPart } from "../../calls/rowsChanged.ts"
 import { type CollectionError, errorIn } from "../../errors/errors.ts"
 import { orElse } from "../../schemas/compare.ts"
@@ -92,7 +94,9 @@ export const copyRows = async (to: Destination, table: unknown, options: Options
       return count
     } catch (error) {
       const advice = isSelfRefusal(error) ? "" : "; call copyFrom again for the others"
-      throw count > 0 ? afterPart(error, count, `${count} rows were copied before that${advice}`) : error
+      throw count > 0
+        ? afterPart(error, count, `${counted(count, "row was", "rows were")} copied before that${advice}`)
+        : error
     } finally {
       hold?.release()
     }

@@ -1,6 +1,8 @@
 /** Reads the rows of a `load` from their source and checks them. LoadBatch.ts writes them. */
+
 import { checkOptions } from "@reefkv/client/internal"
 import { shown, textOf } from "@reefkv/format/internal"
+import { counted } from "@reefkv/wire/internal"
 import { afterPart, withRowsChanged } from "../../calls/rowsChanged.ts"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { andThen } from "../../schemas/Part.ts"
@@ -72,7 +74,7 @@ export const loadRows = async (writer: RowWriter, given: unknown, options: LoadO
     if (error instanceof BadRow) throw withRowsChanged(atPosition(name, error.cause, batch.written), batch.written)
     if (batch.written === 0 || (signal?.aborted === true && error === signal.reason))
       throw withRowsChanged(error, batch.written)
-    throw afterPart(error, batch.written, `load has written the first ${batch.written} rows before that`)
+    throw afterPart(error, batch.written, `load has written the first ${counted(batch.written, "row")} before that`)
   } finally {
     source.release()
   }

@@ -6,7 +6,7 @@ import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { checkSurplus, frozenView, unrecordedView } from "@reefkv/client/internal"
 import { join, type Row, unpackKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
-import { slabCopy } from "@reefkv/wire/internal"
+import { counted, slabCopy } from "@reefkv/wire/internal"
 import { afterPart } from "../../calls/rowsChanged.ts"
 import { CollectionError, errorIn, KvError, messageOfThrown } from "../../errors/errors.ts"
 import { held, rowIn } from "../../store/storedRows.ts"
@@ -198,7 +198,7 @@ const changeInPages = async (
     if (limit > 0) await held(view, changeAll)
     return count
   } catch (error) {
-    const done = `${count} rows were ${call === "delete" ? "deleted" : "changed"} before that`
+    const done = `${counted(count, "row was", "rows were")} ${call === "delete" ? "deleted" : "changed"} before that`
     throw afterPart(error, count, done)
   }
 }
