@@ -6,6 +6,9 @@ import { SchedulerService, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { metapb, pdpb } from "@reefkv/wire"
 import { Context, Effect, Fiber, Layer, Queue } from "effect"
 import type { LiveMessage } from "../../src/contract/dashboard.ts"
+import { makeLiveFeed } from "../../src/dashboard/LiveFeed.ts"
+import { Traffic } from "../../src/dashboard/Traffic.ts"
+import { makeProcessEvents } from "../../src/events/ProcessEvent.ts"
 import { eventStream, messageText } from "../../src/port/eventStream.ts"
 import { HTTP_STREAM_UNREAD_BYTES_MAX, type HttpStream, makeHttpServer } from "../../src/port/HttpServer.ts"
 import { listen } from "../../src/port/OnePort.ts"
@@ -86,6 +89,32 @@ const nextRegions = (page: Page) =>
   })
 
 describe("GET /dashboard/api/live", () => {
+  test("a page gets a rate of 0 when a busy region stops reporting", () =>
+    run(
+      Effect.gen(function* () {
+        const { scheduler, whole } = yield* start
+        let nowMs = 0
+        const traffic = new Traffic(() => nowMs)
+        scheduler.observeRegions((one, replaced) => traffic.onRegion(one, replaced))
+        const feed = yield* makeLiveFeed(scheduler, makeProcessEvents(Date.now), traffic)
+        const rates = yield* Queue.unbounded<string>()
+        const write = (text: string) => Queue.offerAllUnsafe(rates, text.match(/(?<="writeKeysRate":)\d+/g) ?? [])
+        const { body } = yield* feed.open({ headers: {}, query: new URLSearchParams() })
+        const close = body({ write, end: () => {} })
+        yield* Effect.addFinalizer(() => Effect.sync(close))
+        expect(yield* Queue.take(rates)).toBe("0")
+        yield* heartbeat(scheduler, whole, 1)
+        nowMs = 2_000
+        const load = { keysWritten: 8_000, interval: { startTimestamp: 0, endTimestamp: 2 } }
+        yield* scheduler.regionHeartbeat(
+          pdpb.RegionHeartbeatRequest.create({ region: whole, leader: whole.peers[0], term: 6, ...load })
+        )
+        expect(yield* Queue.take(rates)).toBe("4000")
+        nowMs = 6_000
+        expect(yield* Queue.take(rates)).toBe("0")
+      })
+    ))
+
   test("the state, then changes; a page that comes back gets what it missed, and nothing twice", () =>
     run(
       Effect.gen(function* () {
