@@ -102,7 +102,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
 
   test.each([
     [0, / 7 reads\/s\.$/],
-    [0.2, / 7 reads\/s, <1 writes\/s\.$/],
+    [0.2, / 7 reads\/s, <1 write\/s\.$/],
     [12, / 7 reads\/s, 12 writes\/s\.$/]
   ])("the first line does not deny commits if the regions report %d writes a second", async (writeKeysRate, text) => {
     const world = worldOf("small")
