@@ -152,6 +152,8 @@ const zod: Reader = readerWith((node) => {
     // With `when`, a check also runs on a value of another type, which can be the input of a union.
     readsInput:
       kind !== "object" && listOf(def["checks"]).some((check) => isConditionalRefinement(nodeAt(check, "_zod", "def"))),
+    mayRepair:
+      kind === "catch" || zodKindOf(def["in"]) === "transform" || nodeAt(def, "effect")["type"] === "preprocess",
     mayAdd: transforms || kind === "catch" || def["transform"] !== undefined
   }
   if (node["_zod"] === undefined) return { ...part, output: undefined }
@@ -206,11 +208,14 @@ export const settledActions = new Set<unknown>([
 /** Reads valibot schemas. Source: valibot.dev/api, the properties of each schema. */
 const valibot: Reader = readerWith((node) => {
   const [first, ...steps] = listOf(node["pipe"]).filter(({ kind }) => kind === "schema" || kind === "transformation")
-  const mayAdd = "fallback" in node || node["type"] === "lazy" || steps.some(({ kind }) => kind !== "schema")
-  if (first === undefined) return { ...valibotStructure(String(node["type"]), node), schema: Object(node), mayAdd }
+  const mayRepair = "fallback" in node
+  const mayAdd = mayRepair || node["type"] === "lazy" || steps.some(({ kind }) => kind !== "schema")
+  if (first === undefined)
+    return { ...valibotStructure(String(node["type"]), node), schema: Object(node), mayAdd, mayRepair }
   return {
     schema: Object(node),
     mayAdd,
+    mayRepair,
     // A raw check also runs on a value of another type, so in a union it can see the input that is meant for another
     // member.
     readsInput: node["entries"] === undefined && listOf(node["pipe"]).some(({ type }) => type === "raw_check"),
@@ -283,6 +288,8 @@ const decodedAbsence = (links: ReadonlyArray<Node>): unknown => {
 
 export const linksOf = (node: unknown): ReadonlyArray<Node> => listOf(nodeAt(node)["encoding"])
 
+const isMiddleware = (link: Node): boolean => nodeAt(link, "transformation")["_tag"] === "Middleware"
+
 const effectStructure = (node: Node): Part => {
   const unwrapped = (nodes: unknown) => effect.all(listOf(nodes).map((one) => ("_tag" in one ? one : one["type"])))
   switch (node["_tag"]) {
@@ -331,14 +338,13 @@ const effect: Reader = readerWith((node) => {
   const input = encodings.at(-1) ?? effect.maybe(node["from"])
   const isOpaque = !("encoding" in node)
   // Middleware can supply a field, by catching the error of a missing key.
-  const hasMiddleware = listOf(node["propertySignatures"])
-    .flatMap(({ type }) => linksOf(type))
-    .some((link) => nodeAt(link, "transformation")["_tag"] === "Middleware")
+  const hasMiddleware = listOf(node["propertySignatures"]).some(({ type }) => linksOf(type).some(isMiddleware))
   return {
     ...structure,
     ...(input && { input: [input], literals: [], inner: [...encodings, ...(structure.inner ?? [])] }),
     hasTransform: (node["encoding"] ?? node["transformation"]) !== undefined,
     mayAdd: encodings.length > 0 || isOpaque || hasMiddleware,
+    mayRepair: linksOf(node).some(isMiddleware),
     // An empty struct strips nothing, so its checks see the whole input.
     readsInput:
       node["encodingChecks"] !== undefined || (structure.fields?.length === 0 && node["checks"] !== undefined),

@@ -6,7 +6,8 @@ import { isEqual } from "./compare.ts"
 import { byContent, byId, byLeaves, haveOtherIds, matchElements } from "./matchElements.ts"
 import { migrated, olderNameOf, upgraded, type Versioned } from "./upgraded.ts"
 import { inDoubt, type Path } from "./validated.ts"
-import { isFields, withAbsent, withDefaults } from "./withDefaults.ts"
+import { isFields, withAbsent } from "./withDefaults.ts"
+import { withStoredParents } from "./withStoredParents.ts"
 
 /**
  * Migrates `value` down to `version`. `value` must be storable and in the newest version, and is not changed. Throws
@@ -23,10 +24,10 @@ export const olderForm = async (
   details: CollectionErrorDetails,
   before?: unknown
 ): Promise<unknown> => {
-  const { migrations, schema } = definition
+  const { migrations } = definition
   const down = (newest: unknown) => migrated(migrations, copyOf(newest), migrations.length, version, () => details)
   const read = (older: unknown) => upgraded(definition, copyOf(older), version, () => details)
-  const wanted = await withDefaults(schema, copyOf(value))
+  const wanted = await withStoredParents(definition, copyOf(value))
   const older = down(value)
   checkUnchanged(definition, value, older, version, details)
   if (before !== undefined) {

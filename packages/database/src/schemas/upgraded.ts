@@ -4,8 +4,8 @@
 
 import { textOf } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
-import type { Schema } from "./parts.ts"
-import { type Added, isFields, withDefaults } from "./withDefaults.ts"
+import { type Added, isFields } from "./withDefaults.ts"
+import { type WithReferences, withStoredParents } from "./withStoredParents.ts"
 
 /**
  * Converts a stored value to the next version. Give the parameter the type that the values had before the migration.
@@ -34,8 +34,7 @@ export interface ReversibleMigration {
 
 export type Migrations = ReadonlyArray<Migration | ReversibleMigration>
 
-export interface Versioned {
-  readonly schema: Schema
+export interface Versioned extends WithReferences {
   /** The migrations in order. The version of a value is the number of migrations that have been applied to it. */
   readonly migrations: Migrations
 }
@@ -77,15 +76,16 @@ export const olderNameOf = (migrations: Migrations, field: string, version: numb
  * asynchronous.
  */
 export const upgraded = (
-  { migrations, schema }: Versioned,
+  definition: Versioned,
   stored: unknown,
   version: number,
   details: () => CollectionErrorDetails,
   added?: Added
 ): unknown => {
+  const { migrations } = definition
   if (version > migrations.length) throw newerVersion(version, migrations.length, details())
-  return withDefaults(
-    schema,
+  return withStoredParents(
+    definition,
     migrated(migrations, stored, version, migrations.length, details),
     added,
     version < migrations.length

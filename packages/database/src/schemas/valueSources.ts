@@ -17,6 +17,8 @@ export interface ValueSource {
    * a transform.
    */
   readonly make: (() => unknown) | undefined
+  /** False if the library states that the source is only a transform. A part that is opaque counts as a default. */
+  readonly isDefault: boolean
   /** True if the source is inside a member of a union, a tuple or a record, so that it applies only to some rows. */
   readonly isConditional: boolean
 }
@@ -42,11 +44,13 @@ export const valueSourcesOf: (schema: Schema) => ReadonlyArray<ValueSource> = me
     const part = lazy?.()
     if (part === undefined || isSkipped(part)) return
     const isBeyond = ++count > partsMax || parents.length >= depthMax || parents.includes(part)
-    if (isBeyond || part.mayAdd === true) sources.push({ steps, make: undefined, isConditional })
+    if (isBeyond || part.mayAdd === true)
+      sources.push({ steps, make: undefined, isDefault: part.isOpaque === true, isConditional })
     if (isBeyond) return
     parents.push(part)
     for (const { make, name, part: field } of part.fields ?? []) {
-      if (make !== undefined && !isSkipped(field())) sources.push({ steps: [...steps, name], make, isConditional })
+      if (make !== undefined && !isSkipped(field()))
+        sources.push({ steps: [...steps, name], make, isDefault: mayHaveDefaults(field()), isConditional })
       visit(field, [...steps, name], isConditional)
     }
     for (const inner of part.inner ?? []) visit(inner, steps, isConditional)

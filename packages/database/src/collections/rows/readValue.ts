@@ -3,7 +3,8 @@ import { decodeValue, lacksField, type Row, stepsOf, unpackKey } from "@reefkv/f
 import { andThen, memoized } from "../../schemas/Part.ts"
 import { upgraded } from "../../schemas/upgraded.ts"
 import { isOnPath, valueSourcesOf } from "../../schemas/valueSources.ts"
-import { type Added, withDefaults } from "../../schemas/withDefaults.ts"
+import type { Added } from "../../schemas/withDefaults.ts"
+import { parentFieldsOf, withStoredParents } from "../../schemas/withStoredParents.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { declaredFieldsOf } from "../definitions/indexEntries.ts"
 import type { UnstoredValues } from "../shapes/UnstoredValues.ts"
@@ -49,10 +50,10 @@ export const valueToStore = (
   added?: Added,
   computes = false
 ): unknown => {
-  const { migrations, schema } = definition
+  const { migrations } = definition
   const stored = decodeValue(encoded)
   if (version !== migrations.length) return upgraded(definition, stored, version, detailsOf(definition, key), added)
-  return withDefaults(schema, stored, added, computes || lacksAny(stored, computedOf(definition)))
+  return withStoredParents(definition, stored, added, computes || lacksAny(stored, computedOf(definition)))
 }
 
 const lacksAny = (stored: unknown, fields: ReadonlyArray<string>): boolean => {
@@ -63,10 +64,11 @@ const lacksAny = (stored: unknown, fields: ReadonlyArray<string>): boolean => {
 /**
  * The indexed fields that a transform may compute. If a stored row lacks one of these fields, the read must compute it.
  */
-const computedOf = memoized(({ index, schema, unique }: AnyCollection) =>
-  declaredFieldsOf([...unique, ...index]).filter((field) => {
+const computedOf = memoized((definition: AnyCollection) =>
+  declaredFieldsOf([...definition.unique, ...definition.index]).filter((field) => {
+    if (parentFieldsOf(definition).includes(field)) return false
     const parent = stepsOf(field)?.slice(0, -1) ?? []
-    return valueSourcesOf(schema).some((source) => source.make === undefined && isOnPath(source, parent))
+    return valueSourcesOf(definition.schema).some((source) => source.make === undefined && isOnPath(source, parent))
   })
 )
 

@@ -96,7 +96,7 @@ export const upgrade = async (indexer: Indexer, definition: AnyCollection): Prom
     refuseLostReferences(before, definition, migrations.length)
     const waiting = needs.filter((need) => need.migrations > writtenVersionOf(before) && !isDroppedIn(before, need))
     const unfinished = needs.filter(
-      (need) => waiting.includes(need) || !isComplete(before, { needs: [need], defaults: [] })
+      (need) => waiting.includes(need) || !isComplete(before, { needs: [need], defaults: [], inert: [] })
     )
     await tryNewForm(work, definition, before, unfinished)
     // Add the unique indexes of the new form first, so that they are enforced for every row that is written in the new

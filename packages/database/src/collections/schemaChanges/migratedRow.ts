@@ -16,7 +16,8 @@ import { CollectionError } from "../../errors/errors.ts"
 import { differenceOf } from "../../schemas/olderForm.ts"
 import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
 import { migrated } from "../../schemas/upgraded.ts"
-import { type Added, withDefaults } from "../../schemas/withDefaults.ts"
+import type { Added } from "../../schemas/withDefaults.ts"
+import { withStoredParents } from "../../schemas/withStoredParents.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { valueToStore } from "../rows/readValue.ts"
@@ -45,15 +46,15 @@ export const migratedRow = async (
   }
   const details = () => ({ collection, key: unpackKey(packed, keyTypes) })
   const migrate = () => migrated(migrations, decodeValue(row.encoded), row.version, migrations.length, details)
-  const first = await withDefaults(schema, migrate(), added, true)
+  const first = await withStoredParents(definition, migrate(), added, true)
   if (typeMismatchesIn(schema, first).length === 0) return { value: first, broken: [] }
   // Compare with the original only after a mismatch, to save the cost for other rows. The migration is repeated,
-  // because `withDefaults` has changed the first result in place.
+  // because `withStoredParents` has changed the first result in place.
   added?.splice(0)
   const result = migrate()
   // The row is decoded again, because a migration may change its argument.
   const isChanged = differenceOf(decodeValue(row.encoded), result) !== undefined
-  const value = await withDefaults(schema, result, added, true)
+  const value = await withStoredParents(definition, result, added, true)
   return { value, broken: isChanged ? typeMismatchesIn(schema, value) : [] }
 }
 

@@ -43,6 +43,7 @@ export class UnstoredValues {
       )
     }
     const checks = added.map(([path, value]) => {
+      if (value === undefined) return this.onWithheld(name, pathOf(path, path.length))
       const source = valueSourcesOf(schema).find(
         (one) => one.make && one.steps.length === path.length && isOnPath(one, path)
       )
@@ -57,6 +58,11 @@ export class UnstoredValues {
       })
     })
     return checks.some((check) => check instanceof Promise) ? Promise.all(checks) : undefined
+  }
+
+  private onWithheld(collection: string, field: string): void {
+    const message = `${field} is not stored in some rows. It is in a reference, so a read does not take it from a transform. Write those rows again, or append a migration that computes it`
+    this.report(collection, field, message)
   }
 
   /**

@@ -11,7 +11,14 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isSameReference, shownFields, unchangedSince } from "../definitions/references.ts"
-import { defaultedWith, fieldDefaultsOf, firstDefaulted, isListedIn, isSearchableIn } from "./indexDefaults.ts"
+import {
+  defaultedWith,
+  fieldDefaultsOf,
+  firstDefaulted,
+  isListedIn,
+  isNeverSupplied,
+  isSearchableIn
+} from "./indexDefaults.ts"
 import {
   type AddedIndex,
   type Freshness,
@@ -43,6 +50,11 @@ export interface Need extends Freshness, IndexKind {
 export interface Demands {
   readonly needs: ReadonlyArray<Need>
   readonly defaults: ReadonlyArray<FieldDefault & Pick<Freshness, "migrations">>
+  /**
+   * The transforms that supply no value to a read. Another version can still have recorded them in the shape, and a
+   * writer needs them to show that its rows have no such gap.
+   */
+  readonly inert: ReadonlyArray<FieldDefault>
 }
 
 /**
@@ -58,14 +70,16 @@ export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
   demandsByProcess.set(localProcess, demands)
   const names = [...definition.unique, ...definition.index].map(nameOf)
   const migrationsOf = (field: string) => unchangedSince(definition.migrations, fieldsOf(field))
-  const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => ({
-    defaults: all.map((one) => ({ ...one, migrations: migrationsOf(one.field) })),
-    needs: names.map((field, i) => {
-      const defaults = all.filter((one) => fieldsOf(field).includes(one.field))
+  const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => {
+    const inert = all.filter((one) => isNeverSupplied(definition, one))
+    const supplied = all.filter((one) => !inert.includes(one))
+    const needs = names.map((field, i) => {
+      const defaults = supplied.filter((one) => fieldsOf(field).includes(one.field))
       const unique = i < definition.unique.length
       return { field, unique, migrations: migrationsOf(field), hasDefault: defaults.length > 0, defaults }
     })
-  }))
+    return { defaults: supplied.map((one) => ({ ...one, migrations: migrationsOf(one.field) })), inert, needs }
+  })
   demands.set(definition, found)
   return found
 }

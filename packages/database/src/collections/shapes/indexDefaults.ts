@@ -14,8 +14,11 @@ import {
 } from "@reefkv/format/internal"
 import { isEqual, orElse } from "../../schemas/compare.ts"
 import { hasNearTime } from "../../schemas/generated.ts"
+import { partOf } from "../../schemas/libraries.ts"
 import type { Schema } from "../../schemas/parts.ts"
+import { requiresInput } from "../../schemas/requiredInput.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../../schemas/valueSources.ts"
+import { parentFieldsOf, type WithReferences } from "../../schemas/withStoredParents.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { type StoredShape, writtenVersionOf } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
@@ -79,14 +82,23 @@ const defaultOf = (field: string, all: ReadonlyArray<Tried>): FieldDefault | und
   // renamed.
   const names = found.map(({ make, steps }) => `${make === undefined ? "transform" : "default"} ${steps.length}`)
   const sources = names.map((name, i) => `${name}.${names.slice(0, i).filter((one) => one === name).length}`)
-  const without = { field, sources, constants: [] }
+  const without = { field, sources, constants: [], isDefault: found.some(({ isDefault }) => isDefault) }
   if (found.some(({ isGenerated }) => isGenerated)) return { ...without, kind: "generated" }
   if (found.some(({ value }) => hasNearTime(value))) return { ...without, kind: "timed" }
   if (found.every(({ make }) => make === undefined)) return { ...without, kind: "transformed" }
   if (found.some(({ isConditional, make }) => isConditional || make === undefined))
     return { ...without, kind: "conditional" }
-  return { field, sources, kind: "constant", constants: found.map(({ steps, value }) => ({ steps, value })) }
+  return { ...without, kind: "constant", constants: found.map(({ steps, value }) => ({ steps, value })) }
 }
+
+/**
+ * Returns whether no read takes the field from the transforms around it, so that it has no gaps. Either the field is in
+ * a reference (see withStoredParents.ts), or the schema rejects a row without it before a transform runs.
+ */
+export const isNeverSupplied = (definition: WithReferences, { field, isDefault, kind }: FieldDefault): boolean =>
+  !isDefault &&
+  (parentFieldsOf(definition).includes(field) ||
+    (kind === "transformed" && requiresInput(partOf(definition.schema), stepsOf(field) ?? [field])))
 
 export const defaultedIn = ({ defaulted }: StoredShape, field: string): DefaultedField | undefined =>
   defaulted?.find((one) => one.field === field)

@@ -37,14 +37,15 @@ export const hasReference = ({ references = [] }: StoredShape, wanted: StoredRef
   )
 
 /**
- * Throws if a field of a reference gets its value from a default or a transform. The reference checks see only stored
- * values, so they would miss a parent key that a read supplies.
+ * Throws if a field of a reference gets its value from a default, or may do so because the schema is opaque. The
+ * reference checks see only stored values, so they would miss a parent key that a read supplies. Transforms need no
+ * refusal; see withStoredParents.ts.
  */
 export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defaults }: Demands): void => {
   for (const { stored } of references) {
     const found = stored.isInKey ? undefined : defaults.find(({ field }) => stored.fields.includes(field))
     if (found === undefined) continue
-    const problem = `${found.field} must not get its value from a default, or from a transform of its object`
+    const problem = `${found.field} must not get its value from a default, or from a schema that ReefKV cannot inspect`
     throw errorIn(name, `${problem}, because it is in ${shownReference(stored)}`)
   }
 }

@@ -1,0 +1,64 @@
+/**
+ * Keeps transforms from adding a parent key to a row that is read. The reference checks see only stored values, so every
+ * parent key that a read returns must be stored. What a transform computes in a write is stored, and so is checked.
+ */
+import { eachElement, lacksField, stepsOf } from "@reefkv/format/internal"
+import { isEqual } from "./compare.ts"
+import { andThen, memoized, type Schema } from "./Part.ts"
+import { isOnPath, valueSourcesOf } from "./valueSources.ts"
+import { type Added, type Fields, isFields, withDefaults } from "./withDefaults.ts"
+
+export interface WithReferences {
+  readonly schema: Schema
+  readonly references?: ReadonlyArray<{
+    readonly stored: { readonly fields: ReadonlyArray<string>; readonly isInKey: boolean }
+  }>
+}
+
+/** The fields of the references whose parent keys are in the row's value, and not in its key. */
+export const parentFieldsOf = ({ references = [] }: WithReferences): ReadonlyArray<string> =>
+  references.flatMap(({ stored }) => (stored.isInKey ? [] : stored.fields))
+
+const guardedOf = memoized((definition: WithReferences) =>
+  parentFieldsOf(definition).filter((field) =>
+    valueSourcesOf(definition.schema).some((one) => !one.isDefault && isOnPath(one, stepsOf(field) ?? [field]))
+  )
+)
+
+/** Like `withDefaults`, but leaves absent parent keys absent. `added` lists each withheld field with undefined. */
+export const withStoredParents = (definition: WithReferences, row: unknown, added?: Added, computes = false) => {
+  const { references, schema } = definition
+  const lacking = references && guardedOf(definition).filter((field) => lacksField(row, field))
+  if (!lacking?.length) return withDefaults(schema, row, added, computes)
+  const absent = lacking.flatMap((field) => {
+    const path = stepsOf(field) ?? [field]
+    return absentIn(row, path).map((place) => ({ ...place, path }))
+  })
+  return andThen(withDefaults(schema, row, added, computes), (value) => {
+    for (const { holder, path, steps } of absent) {
+      if (!removeFrom(holder, steps) || added === undefined) continue
+      const at = added.findIndex(([other]) => isEqual(other, path))
+      added[at < 0 ? added.length : at] = [path, undefined]
+    }
+    return value
+  })
+}
+
+/** Returns the objects in which the path ends early, each with the steps that remain. */
+const absentIn = (value: unknown, steps: ReadonlyArray<string>): Array<{ holder: Fields; steps: typeof steps }> => {
+  const [step, ...rest] = steps
+  if (step === eachElement) return Array.isArray(value) ? value.flatMap((one) => absentIn(one, rest)) : []
+  if (step === undefined || !isFields(value)) return []
+  return value[step] === undefined ? [{ holder: value, steps }] : absentIn(value[step], rest)
+}
+
+/** Deletes the last named field of the path, unless it holds no parent key. Returns whether it has deleted one. */
+const removeFrom = (value: unknown, [step, ...rest]: ReadonlyArray<string>): boolean => {
+  if (step === eachElement) return elementsOf(value).filter((one) => removeFrom(one, rest)).length > 0
+  if (step === undefined || !isFields(value)) return false
+  if (rest.some((one) => one !== eachElement)) return removeFrom(value[step], rest)
+  const keys = rest.length === 0 ? [value[step]] : elementsOf(value[step])
+  return keys.some((key) => key !== undefined && key !== null) && Reflect.deleteProperty(value, step)
+}
+
+const elementsOf = (value: unknown): Array<unknown> => (Array.isArray(value) || value instanceof Set ? [...value] : [])

@@ -1,0 +1,219 @@
+/** The added fields that docs/guide/deploys.md calls safe, for each library and each use of a field. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { rowsOf } from "@reefkv/format/internal"
+import { Effect, Schema as S } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { z as z3 } from "zod/v3"
+import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { define, errorOf, outcome, teams } from "../references/teams.ts"
+import { libraries } from "./schemaLibraries.ts"
+
+let world: VirtualStore
+let events: Array<{ type: string; field?: string; message?: string }>
+let scans = 0
+beforeEach(async () => {
+  world = await virtualStore()
+  events = []
+  const db = world.process()
+  await db.in(teams).putMany([1, 2, 3, 4].map((id) => [id, {}]))
+})
+afterEach(() => world.close())
+
+/** A program that records its events, and counts its scans of all rows. */
+const program = () =>
+  world.process(
+    { onEvent: (event) => events.push(event) },
+    {
+      snapshot: (options) => {
+        const snapshot = world.store.snapshot(options)
+        const scan = (range) => {
+          if (Buffer.compare(range.start, rowsOf("users")) === 0) scans++
+          return snapshot.scan(range)
+        }
+        return Object.create(snapshot, { scan: { value: scan } })
+      }
+    }
+  )
+const ids = async (list) => (await list.keys()).map((key) => key.at(-1))
+const withWords = (row) => ({ ...row, words: row.title.split(" ") })
+const reference = (on) => ({ index: [on], references: [{ on, to: teams }] })
+
+const uses = {
+  reference: reference("team"),
+  unique: { unique: ["team"] },
+  index: { index: ["team"] },
+  "key field": { key: [Number, Number], keyFields: ["team", "id"], ...reference("team") }
+}
+const changes = ["default", "nested default", "optional", "own default"]
+
+describe.each(Object.entries(libraries))("%s", (name, lib) => {
+  const { array, number, object, optional, standard, string, transformed, withDefault } = lib
+  const schemaOf = ({ hasTransform, isOptional }, change?) => {
+    const plain = object({
+      id: number,
+      title: string,
+      team: change === "own default" ? withDefault(number, 4) : isOptional ? optional(number) : number,
+      meta: object({ note: string, ...(change === "nested default" && { added: withDefault(number, 7) }) }),
+      ...(change === "default" && { added: withDefault(number, 7) }),
+      ...(change === "optional" && { added: optional(number) })
+    })
+    return standard(hasTransform ? transformed(plain, withWords) : plain)
+  }
+  const rowOf = (id, team?) => ({ id, title: `a b${id}`, meta: { note: "" }, ...(team && { team }) })
+  const cases = Object.keys(uses).flatMap((use) =>
+    changes.flatMap((change) =>
+      [false, true].flatMap((hasTransform) =>
+        (use === "key field" ? [false] : [false, true]).map((isOptional) => ({ use, change, hasTransform, isOptional }))
+      )
+    )
+  )
+
+  test.each(cases)("$use, added $change, transform $hasTransform, optional $isOptional", async (given) => {
+    const { change, hasTransform, isOptional, use } = given
+    const options = { ...uses[use], index: [...(uses[use].index ?? []), ...(hasTransform ? ["words[]"] : [])] }
+    const [before, after] = [undefined, change].map((one) =>
+      define("users", { ...options, value: schemaOf(given, one) })
+    )
+    const [oldDb, newDb] = [program(), program()]
+    const [older, newer] = [oldDb.in(before), newDb.in(after)]
+    const put = (table, id, team?) => table.put(use === "key field" ? [team, id] : [id], rowOf(id, team))
+    await put(older, 1, 1)
+    if (isOptional) await put(older, 2)
+    await oldDb.indexed(before)
+    const isOwn = change === "own default"
+    if (isOwn && use === "reference") {
+      expect((await errorOf(put(newer, 3, 2))).message).toContain("team must not get its value from a default")
+      expect(await outcome(put(older, 3, 2))).toBe("ok")
+      return
+    }
+
+    // Only a default can make a read of zod 4 run a transform, which may then compute an absent optional field.
+    const mayCompute = name === "zod" && hasTransform && change !== "optional" && isOptional && use !== "reference"
+    scans = 0
+    expect(await ids(newer.by("team", 1))).toEqual([1])
+    expect(scans > 0).toBe(isOwn || mayCompute)
+    const [first] = await newer.list().values()
+    expect(first.added ?? first.meta.added).toBe(change === "default" || change === "nested default" ? 7 : undefined)
+
+    await put(newer, 3, 2)
+    await newDb.indexed(after)
+    await put(older, 4, 3)
+    if (isOptional && !isOwn) await Promise.all([put(older, 5), put(newer, 6)])
+    for (const table of [older, newer]) {
+      if (options.references) expect(await outcome(put(table, 7, 9))).toBe("missing-parent")
+      if (options.unique) expect(await outcome(put(table, 7, 3))).toBe("taken")
+      const rows = await table.list().values()
+      scans = 0
+      for (const team of [1, 2, 3, 4])
+        expect(await ids(table.by("team", team))).toEqual(rows.filter((row) => row.team === team).map(({ id }) => id))
+      if (hasTransform) expect(await table.by("words[]", "a").count()).toBe(rows.length)
+      expect(scans).toBe(0)
+    }
+    if (options.references) expect(await outcome(oldDb.in(teams).delete(2))).toBe("has-children")
+    expect((await newDb.checkIndexes(after)).faults).toBe(0)
+    expect(events.filter(({ type }) => type !== "indexes-filled")).toEqual([])
+  })
+
+  const fills = [
+    ["team", {}, { team: 9 }, {}],
+    ["owner.team", {}, { owner: { team: 9, role: "admin" } }, { owner: { role: "admin" } }],
+    ["teams[]", {}, { teams: [9] }, {}],
+    ["lines[].team", { lines: [{}, { team: 1 }] }, { lines: [{ team: 9 }, { team: 1 }] }, {}]
+  ]
+  test.each(fills)("a transform that fills the reference %s makes no orphan", async (on, stored, filled, rest) => {
+    const fields = { lines: optional(array(object({ team: optional(number) }))), added: withDefault(number, 7) }
+    const value = standard(transformed(object(fields), (row) => ({ ...row, ...filled })))
+    const db = program()
+    await db.in(define("users", reference(on))).put(1, stored)
+    for (const migrations of [[], [(row) => row]]) {
+      const users = define("users", { ...reference(on), value, migrations })
+      expect(await db.in(users).get(1)).toEqual({ ...stored, ...rest, added: 7 })
+      expect(await outcome(db.in(users).put(2, stored))).toBe("missing-parent")
+      expect(await db.checkReferences(users)).toEqual({ rows: 1, missing: 0, orphans: [] })
+      expect(await db.in(users).by(on, 9).count()).toBe(0)
+    }
+    expect(events).toContainEqual(
+      expect.objectContaining({ type: "value-not-stored", field: on, message: expect.stringContaining("reference") })
+    )
+  })
+
+  test("a write stores and checks the parent that a transform gives, and a repair does not invent one", async () => {
+    const plain = object({ team: optional(number), added: withDefault(number, 7) })
+    const value = standard(transformed(plain, (row) => ({ ...row, team: (row.team ?? 0) + 1 })))
+    const users = define("users", { ...reference("team"), value })
+    const db = program()
+    await db.in(define("users", reference("team"))).putMany([
+      [1, {}],
+      [2, { team: 2 }]
+    ])
+    await db.checkIndexes(users, { repair: true })
+    await db.in(users).put(3, { team: 2 })
+    expect(await outcome(db.in(users).put(4, { team: 4 }))).toBe("missing-parent")
+    expect((await db.in(users).list().values()).map(({ team }) => team)).toEqual([undefined, 2, 3])
+    const deletes = await Promise.all([1, 2, 3].map((id) => outcome(db.in(teams).delete(id))))
+    expect(deletes).toEqual(["ok", "has-children", "has-children"])
+  })
+
+  test("a unique reference can be absent, although a version without the reference may compute it", async () => {
+    const value = schemaOf({ hasTransform: true, isOptional: true }, "default")
+    const db = program()
+    await db.in(define("users", { unique: ["team"], value })).put(1, rowOf(1))
+    const users = define("users", { unique: ["team"], references: [{ on: "team", to: teams }], value })
+    expect(await outcome(db.in(users).put(2, rowOf(2)))).toBe("ok")
+  })
+
+  test("without the transform, an absent unique field is refused until db.upgrade", async () => {
+    const [before, after] = [true, false].map((hasTransform) =>
+      define("users", { unique: ["team"], value: schemaOf({ hasTransform, isOptional: true }, "default") })
+    )
+    const db = program()
+    await db.in(before).put(1, rowOf(1))
+    expect((await errorOf(db.in(after).put(2, rowOf(2)))).message).toContain("call db.upgrade")
+    await db.upgrade(after)
+    expect(await outcome(db.in(after).put(2, rowOf(2)))).toBe("ok")
+  })
+})
+
+const fallback = { team: 1, added: 7 }
+const withTeam = (row) => ({ team: 1, ...row })
+const ofZod = z.object({ team: z.number(), added: z.number().default(7) })
+const ofZod3 = z3.object({ team: z3.number(), added: z3.number().default(7) })
+const ofValibot = v.object({ team: v.number(), added: v.optional(v.number(), 7) })
+const ofEffect = S.Struct({ team: S.Number, added: libraries.Effect.withDefault(S.Number, 7) })
+test.each(
+  Object.entries({
+    "zod preprocess": z.preprocess(withTeam, ofZod),
+    "zod catch": ofZod.catch(fallback).transform((row) => row),
+    "zod union": z.union([ofZod, ofZod.omit({ team: true })]).transform(withTeam),
+    "zod 3 preprocess": z3.preprocess(withTeam, ofZod3),
+    "valibot pipe": v.pipe(v.unknown(), v.transform(withTeam), ofValibot),
+    "valibot fallback": v.fallback(v.pipe(ofValibot, v.transform(withTeam)), fallback),
+    "Effect catchDecoding": S.toStandardSchemaV1(ofEffect.pipe(S.catchDecoding(() => Effect.succeedSome(fallback))))
+  })
+)("a search finds the row in which %s supplies a required field", async (_, value) => {
+  const db = program()
+  await db.in(define("users", { index: ["team"] })).put(1, {})
+  const users = db.in(define("users", { index: ["team"], value }))
+  expect((await users.get(1)).team).toBe(1)
+  expect(await ids(users.by("team", 1))).toEqual([1])
+})
+
+test("a transform of the reference's own field is not mistaken for a default when another field gains one", async () => {
+  const team = z
+    .number()
+    .optional()
+    .transform((id) => id ?? 9)
+  const value = z.object({ team, added: z.number().default(7) }).transform((row) => row)
+  const db = program()
+  await db.in(define("users", reference("team"))).put(1, {})
+  const users = db.in(define("users", { ...reference("team"), value }))
+  expect([await outcome(users.put(2, { team: 1 })), await outcome(users.put(3, {}))]).toEqual(["ok", "missing-parent"])
+  expect(await users.get(1)).toEqual({ added: 7 })
+})
+
+test("a reference is refused if the schema's defaults cannot be inspected", async () => {
+  const value = { "~standard": { version: 1, vendor: "other", validate: (row) => ({ value: withTeam(row) }) } }
+  const users = program().in(define("users", { ...reference("team"), value }))
+  expect((await errorOf(users.put(1, {}))).message).toContain("a schema that ReefKV cannot inspect")
+})
