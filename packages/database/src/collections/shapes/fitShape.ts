@@ -16,8 +16,9 @@ import {
   fieldDefaultsOf,
   firstDefaulted,
   isListedIn,
-  isNeverSupplied,
-  isSearchableIn
+  isRequiredInput,
+  isSearchableIn,
+  isWithheld
 } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -40,6 +41,7 @@ export type { AnyCollection }
  * index's fields.
  */
 export interface Need extends Freshness, IndexKind {
+  /** The defaults that a search must consider. `hasDefault` also counts those that the shape only records. */
   readonly defaults: ReadonlyArray<FieldDefault>
 }
 
@@ -51,7 +53,7 @@ export interface Demands {
   readonly needs: ReadonlyArray<Need>
   readonly defaults: ReadonlyArray<FieldDefault & Pick<Freshness, "migrations">>
   /**
-   * The transforms that supply no value to a read. Another version can still have recorded them in the shape, and a
+   * The transforms around the fields of references. Another version can still have recorded them in the shape, and a
    * writer needs them to show that its rows have no such gap.
    */
   readonly inert: ReadonlyArray<FieldDefault>
@@ -71,12 +73,13 @@ export const demandsOf = (definition: AnyCollection): Promise<Demands> => {
   const names = [...definition.unique, ...definition.index].map(nameOf)
   const migrationsOf = (field: string) => unchangedSince(definition.migrations, fieldsOf(field))
   const found = fieldDefaultsOf(definition.schema, names.flatMap(fieldsOf)).then((all) => {
-    const inert = all.filter((one) => isNeverSupplied(definition, one))
+    const inert = all.filter((one) => isWithheld(definition, one))
     const supplied = all.filter((one) => !inert.includes(one))
     const needs = names.map((field, i) => {
-      const defaults = supplied.filter((one) => fieldsOf(field).includes(one.field))
+      const recorded = supplied.filter((one) => fieldsOf(field).includes(one.field))
+      const defaults = recorded.filter((one) => !isRequiredInput(definition.schema, one))
       const unique = i < definition.unique.length
-      return { field, unique, migrations: migrationsOf(field), hasDefault: defaults.length > 0, defaults }
+      return { field, unique, migrations: migrationsOf(field), hasDefault: recorded.length > 0, defaults }
     })
     return { defaults: supplied.map((one) => ({ ...one, migrations: migrationsOf(one.field) })), inert, needs }
   })
@@ -131,7 +134,7 @@ export const isFreshIn = (shape: StoredShape, need: Freshness): boolean => {
  */
 const isReadyIn = (shape: StoredShape, need: Need): boolean =>
   indexIn(shape, need.field)?.state === "whole" &&
-  isFreshIn(shape, need) &&
+  isFreshIn(shape, { ...need, hasDefault: need.defaults.length > 0 }) &&
   need.defaults.every((own) => isSearchableIn(shape, own))
 
 /**
@@ -182,7 +185,9 @@ export const isComplete = (shape: StoredShape, demands: Demands): boolean =>
   !indexesIn(shape).some((index) => isDroppedIn(shape, index)) &&
   dueIn(shape, demands.needs).every(
     (need) =>
-      isReadyIn(shape, need) && (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
+      isReadyIn(shape, need) &&
+      isFreshIn(shape, need) &&
+      (!need.unique || [need.field, twinOf(need.field)].some((n) => shape.unique.includes(n)))
   )
 
 /**

@@ -91,14 +91,16 @@ const defaultOf = (field: string, all: ReadonlyArray<Tried>): FieldDefault | und
   return { ...without, kind: "constant", constants: found.map(({ steps, value }) => ({ steps, value })) }
 }
 
+/** Returns whether only transforms could supply the field of a reference, which withStoredParents.ts prevents. */
+export const isWithheld = (definition: WithReferences, { field, isDefault }: FieldDefault): boolean =>
+  !isDefault && parentFieldsOf(definition).includes(field)
+
 /**
- * Returns whether no read takes the field from the transforms around it, so that it has no gaps. Either the field is in
- * a reference (see withStoredParents.ts), or the schema rejects a row without it before a transform runs.
+ * Returns whether the schema rejects a row without the field before a transform could supply it, so that a search can
+ * ignore its gaps. The shape still records such a field, because searches of release 0.12 read all rows otherwise.
  */
-export const isNeverSupplied = (definition: WithReferences, { field, isDefault, kind }: FieldDefault): boolean =>
-  !isDefault &&
-  (parentFieldsOf(definition).includes(field) ||
-    (kind === "transformed" && requiresInput(partOf(definition.schema), stepsOf(field) ?? [field])))
+export const isRequiredInput = (schema: Schema, { field, kind }: FieldDefault): boolean =>
+  kind === "transformed" && requiresInput(partOf(schema), stepsOf(field) ?? [field])
 
 export const defaultedIn = ({ defaulted }: StoredShape, field: string): DefaultedField | undefined =>
   defaulted?.find((one) => one.field === field)
