@@ -102,6 +102,7 @@ const table: Examples = {
 
 const counterList: Examples = {
   ...loop,
+  toJSON: () => {},
   toArray: (a) => a.toArray(),
   keys: (a) => a.keys(),
   values: (a) => a.values(),
