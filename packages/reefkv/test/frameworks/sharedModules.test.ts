@@ -8,6 +8,7 @@ import { pause, useVirtualTime } from "../virtualTime.ts"
 import { changeOf, Feed, reset } from "./Feed.ts"
 import { sharedFiles } from "./guide.ts"
 
+// biome-ignore lint/correctness/useHookAtTopLevel: it is no hook of React, which the package.json of this folder names
 useVirtualTime()
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-recipe-"))
@@ -113,7 +114,7 @@ test("a feed has only its tenant's changes, and resumes after the last id", asyn
   expect(await (await listen(start.id)).next()).toEqual(ada)
 })
 
-test.each(["", "junk", "-1", "1.5", "9".repeat(18) + "0", "9".repeat(40)])("the id '%s' resets a feed", async (id) => {
+test.each(["", "junk", "-1", "1.5", "9".repeat(19), "9".repeat(40)])("the id '%s' resets a feed", async (id) => {
   const feed = await listen(id)
   expect(await feed.next()).toEqual(reset)
   await app.signUp("acme", "ada@x.org", "Ada")
