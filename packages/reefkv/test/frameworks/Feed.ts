@@ -14,7 +14,10 @@ export class Feed {
 
   /** Fails for a response after which `EventSource` would not reconnect. */
   constructor({ body, headers, status }: Response) {
-    expect({ status, type: headers.get("content-type") }).toEqual({ status: 200, type: "text/event-stream" })
+    expect({ status, type: headers.get("content-type")?.split(";")[0] }).toEqual({
+      status: 200,
+      type: "text/event-stream"
+    })
     this.reader = body!.getReader()
   }
 

@@ -17,7 +17,7 @@ const stopsDespiteStalledClient = async (workshop: Workshop): Promise<void> => {
   const client = connect(Number(port), hostname)
   client.write(`GET /api/feed HTTP/1.1\r\nHost: ${server.address}\r\n\r\n`)
   await once(client, "readable")
-  for (let i = 0; i < 60; i++) await call(server, "/api/users", { email: `${i}@x.org`, name: "x".repeat(500_000) })
+  for (let i = 0; i < 20; i++) await call(server, "/api/users", { email: `${i}@x.org`, name: "x".repeat(500_000) })
   // The code after a stop by Next.js itself is 143.
   expect(await server.process.stop()).toMatchObject({
     code: 0,

@@ -152,6 +152,27 @@ test("a feed takes only the changes that its client reads, and an unread respons
   for (let i = 1; i < 20; i++) expect(await feed.next()).toEqual(changeOf(`${i}@x.org`, "Ada"))
 })
 
+test("a long response ends, and a client that reconnects gets all of a transaction that is longer still", async () => {
+  const first = await listen()
+  let { id } = await first.next()
+  await first.leave()
+  const name = "x".repeat(500_000)
+  await (await app.database()).transaction(async (tx) => {
+    for (let i = 0; i < 24; i++) await tx.in(app.users).put(["acme", `${i}@x.org`], { name })
+  })
+  await app.signUp("acme", "ada@x.org", "Ada")
+  for (const length of [20, 24]) {
+    const feed = await listen(id)
+    const emails = new Set<string>()
+    for (let event = await feed.next(); event !== undefined; event = await feed.next()) {
+      id = event.id
+      emails.add(event.data.email)
+    }
+    expect(emails.size).toBe(length)
+  }
+  expect(await (await listen(id)).next()).toEqual(changeOf("ada@x.org", "Ada"))
+})
+
 test("a waiting watch ends when its response is cancelled, when its request is aborted, and at the stop", async () => {
   const seen = await observeWatches()
   const request = new AbortController()

@@ -44,8 +44,8 @@ export const adopt = (workshop: Workshop): void => {
 export interface Template {
   /** Writes the project into `generated`. */
   readonly generate: (workshop: Workshop) => Promise<void>
-  /** Selects the template's dependencies that belong to the framework, and get their newest versions. */
-  readonly framework: RegExp
+  /** Selects the template's dependencies that get their newest versions. The others stay within its ranges. */
+  readonly framework?: RegExp
   /** The packages that the guide adds, beside `reefkv` and `zod`. */
   readonly added?: ReadonlyArray<string>
   /** Adds the guide's files. */
@@ -66,7 +66,7 @@ export const describeNewest = (
       adopt(workshop)
       rmSync(join(workshop.folder, "node_modules"), { recursive: true })
       const { dependencies, devDependencies } = JSON.parse(workshop.read("package.json"))
-      const own = Object.keys({ ...dependencies, ...devDependencies }).filter((one) => template.framework.test(one))
+      const own = Object.keys({ ...dependencies, ...devDependencies }).filter((one) => template.framework?.test(one))
       addNewest(workshop, [...own, ...(template.added ?? []), "zod"], writeTarball(workshop.root))
       template.write(workshop)
     }, buildTimeoutMs)
