@@ -47,6 +47,10 @@ describe.skipIf(!canInstall)("from the tarball (on Linux x64)", () => {
     })
   })
 
+  slow("Next.js with Turbopack and no setting runs the recipe, and says what SQL in a route needs", () =>
+    worksAlone(workshop, {}, [], { ...allParts, sql: expect.stringContaining('serverExternalPackages: ["reefkv"]') })
+  )
+
   slow("Next.js with webpack and the package as an external", () =>
     worksAlone(workshop, { serverExternalPackages: ["reefkv"] }, ["--webpack"])
   )
