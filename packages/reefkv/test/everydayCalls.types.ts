@@ -1,8 +1,10 @@
 /** Checked by the compiler alone. An expected error is on the line of the argument that it must blame. */
 import {
   type Collection,
+  type CollectionOptions,
   collection,
   type Database,
+  type IndexFields,
   type IndexListOptions,
   type IndexOn,
   type KeyPart,
@@ -199,6 +201,21 @@ export const foldedFields = (db: Database) => {
 
 export const genericOptions = <Row, F extends IndexOn<Row>>(on: F, ignoreCase: boolean) =>
   collection("rows", { key: [Number], value: unchecked<Row>(), index: [{ on, ignoreCase, nulls: true }] })
+
+type PostOptions<F extends IndexFields> = CollectionOptions<[NumberConstructor], typeof posts.schema, F, F>
+
+export const sharedOptions = <F extends IndexFields>(unique: Array<F>, index: Array<F>): PostOptions<F> => ({
+  key: [Number],
+  value: posts.schema,
+  unique,
+  index
+})
+
+export const narrowedOptions = <F extends Extract<IndexFields, object> & { on: "slug" }>(one: F) =>
+  collection("posts", { key: [Number], value: unchecked<Post>(), index: [one] })
+
+export const computedList = (ignoreCase: Array<string>) =>
+  collection("posts", { key: [Number], value: unchecked<Post>(), unique: [{ on: ["author", "slug"], ignoreCase }] })
 
 export const filters = (db: Database) => {
   const table = db.in(posts)

@@ -65,8 +65,16 @@ export type IndexOn<Value> =
   | IndexPath<Value>
   | readonly [IndexPath<Value>, IndexPath<Value>, ...ReadonlyArray<IndexPath<Value>>]
 
+/**
+ * An index with options whose `ignoreCase` is no list literal. The compiler cannot check the fields in a `string[]`, so
+ * `collection` does.
+ */
+type WithAnyFields<On> = Omit<IndexWithOptions<On>, "ignoreCase"> & {
+  readonly ignoreCase?: boolean | (ReadonlyArray<string> & { readonly 0?: never }) | undefined
+}
+
 /** An element of `unique` or `index`. */
-export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>>
+export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>> | WithAnyFields<IndexOn<Value>>
 
 type WithOwnFields<Index> = Index extends { readonly on: infer On } ? IndexWithOptions<On> : never
 
@@ -75,11 +83,7 @@ type WithOwnFields<Index> = Index extends { readonly on: infer On } ? IndexWithO
  * spelled out, so that the compiler also accepts them if `Index` is generic.
  */
 export type DeclaredIndexes<Index> = ReadonlyArray<Index> &
-  NoInfer<
-    ReadonlyArray<
-      FieldNames | (IndexWithOptions<FieldNames> & { readonly ignoreCase?: boolean | undefined }) | WithOwnFields<Index>
-    >
-  >
+  NoInfer<ReadonlyArray<FieldNames | WithAnyFields<FieldNames> | WithOwnFields<Index>>>
 
 type PropertyOf<Value, Name> = Value extends unknown ? (Name extends keyof Value ? Value[Name] : never) : never
 type ElementOf<Value> = Value extends Elements<infer Element> ? Element : never
