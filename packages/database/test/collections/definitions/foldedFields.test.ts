@@ -76,6 +76,14 @@ test("a unique index refuses another spelling only in the same tenant, also if i
   expect(await db.checkIndexes(define())).toMatchObject({ entries: 7, faults: 0 })
 })
 
+test("an index whose first field is folded can be made unique", async () => {
+  const index = { on: ["name", "tenant"], ignoreCase: ["name"] }
+  await putAll(people, { index: [index] })
+  await db.indexed(define({ unique: [index] }))
+  await expect(table().put([9], user("A", "CY"))).rejects.toMatchObject({ reason: "taken" })
+  await table().put([9], user("a", "CY"))
+})
+
 test("the stored name does not depend on the order of the list, and a list of all fields means true", () => {
   const nameOf = (ignoreCase) => indexNameOf({ on: ["a", "b", "c"], ignoreCase })
   expect(
@@ -123,6 +131,8 @@ test.each([[["nick"]], [["tenant"]], [true], [false]])(
     for (const _ of ["before the upgrade", "after it"]) {
       const users = table(newer)
       await expect(users.put([3], user("A", "ADA"))).rejects.toMatchObject(taken)
+      // This value is the same in each of the indexes, but the stored row's value is not.
+      await expect(users.put([3], user("a", "bob"))).rejects.toMatchObject(taken)
       expect([await ids(users.by(on, ["A", "ada"])), await ids(users.by(on, ["a", "ada"]))]).toEqual([[1], []])
       await db.upgrade(define(newer))
     }
@@ -155,6 +165,8 @@ test("find tests only the folded fields, and uses the ranges and the order of th
   expect(await ids(sorted())).toEqual([8, 3])
   expect(await ids(users.find(user("A", "ada")))).toEqual([])
   expect(await ids(users.find({ tenant: "A" }, { anyOf: { name: ["ADA", "ada"] } }))).toEqual([3, 8])
+  expect(await ids(users.find({ tenant: "A" }, { sort: ["name", "at"] }))).toEqual([8, 3, 9, 4, 6, 1])
+  expect(await ids(users.find({ tenant: "A" }, { from: { name: "C" } }))).toEqual([1, 4, 6, 9])
 })
 
 test("the index serves a reference on its fields that are not folded", async () => {
