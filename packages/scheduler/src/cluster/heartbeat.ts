@@ -67,6 +67,8 @@ export const checkNotBehind = (regions: Regions, meta: metapb.Region, term: numb
   return undefined
 }
 
+const noWrites = { bytesWritten: 0, keysWritten: 0 }
+
 export const judgeHeartbeat = (
   regions: Regions,
   heartbeat: pdpb.RegionHeartbeatRequest,
@@ -81,6 +83,10 @@ export const judgeHeartbeat = (
   const stale = checkNotBehind(regions, meta, heartbeat.term)
   if (stale !== undefined) return { _tag: "Stale", reason: stale }
   const previous = regions.get(meta.id)
+  // A new leader's first heartbeat includes the writes that it applied as a follower. The previous leader has reported
+  // those, so they would appear as a second load.
+  const isNewLeader = previous?.reported === true && previous.leader?.id !== leader.id
+  const { bytesWritten, keysWritten } = isNewLeader ? noWrites : heartbeat
   return {
     _tag: "Accepted",
     previous,
@@ -93,11 +99,11 @@ export const judgeHeartbeat = (
       catchUps: catchUpsIn(heartbeat, nowMs),
       approximateBytes: heartbeat.approximateSize,
       approximateKeys: heartbeat.approximateKeys,
-      bytesWritten: heartbeat.bytesWritten,
+      bytesWritten,
       bytesRead: heartbeat.bytesRead,
-      keysWritten: heartbeat.keysWritten,
+      keysWritten,
       keysRead: heartbeat.keysRead,
-      ...ratesOf(heartbeat, previous),
+      ...ratesOf(heartbeat, keysWritten, previous),
       ...historyOf(heartbeat, meta, previous, nowMs),
       loadSplitKey: heartbeat.loadSplitKey.length === 0 ? undefined : heartbeat.loadSplitKey,
       reported: true
@@ -131,8 +137,8 @@ const historyOf = (
  * Computes the keys read and written per second. Keeps the previous rates if the heartbeat covers less than a second,
  * which is too short to measure a rate.
  */
-const ratesOf = (heartbeat: pdpb.RegionHeartbeatRequest, previous: RegionInfo | undefined) => {
-  const { keysRead, keysWritten } = heartbeat
+const ratesOf = (heartbeat: pdpb.RegionHeartbeatRequest, keysWritten: number, previous: RegionInfo | undefined) => {
+  const { keysRead } = heartbeat
   const intervalSeconds = secondsOf(heartbeat)
   return intervalSeconds >= 1
     ? { intervalSeconds, writeKeysRate: keysWritten / intervalSeconds, readKeysRate: keysRead / intervalSeconds }
