@@ -16,7 +16,7 @@ import { backupLine } from "../backupLine.ts"
 import { CtlError } from "../CtlError.ts"
 import { type Cleanup, cleanupLines, cleanupOfReports } from "../cleanup.ts"
 import { clientsOf } from "../client.ts"
-import { freeText, leastFreeText } from "../diskSpace.ts"
+import { freeText, spaceText } from "../diskSpace.ts"
 import { switchFlag } from "../flags.ts"
 import type { ClusterHealth } from "../pdFormats.ts"
 import { needsLook, queueLines } from "../queueLines.ts"
@@ -131,11 +131,14 @@ const orNote = <A, E extends { readonly message: string }, R>(
     Effect.catch(({ message }) => Effect.as(Console.error(`note: ${note}: ${terminalLine(message)}`), undefined))
   )
 
-const readSpace = ({ stores }: ClusterHealth) => {
+const readSpace = ({ is_on_one_machine, stores }: ClusterHealth) => {
   if (stores.capacity_bytes === 0) return Effect.succeed("no disk reported")
   if (stores.count === 1) return Effect.succeed(freeText(stores.available_bytes, stores.capacity_bytes))
   const all = Effect.flatMap(pdApi, (api) => api.stores)
-  return orNote(Effect.map(all, leastFreeText), "the disk space was not read")
+  return orNote(
+    Effect.map(all, (list) => spaceText(list, is_on_one_machine === true)),
+    "the disk space was not read"
+  )
 }
 
 interface Stored {

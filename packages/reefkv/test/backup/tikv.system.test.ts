@@ -81,7 +81,7 @@ test("ctl reads PD's forms of an unknown region, and of a region without a leade
   undo()
 })
 
-test("under PD the status reads rounded sizes, and half of the voters are no quorum", async () => {
+test("under PD the status adds up rounded sizes, and half of the voters are no quorum", async () => {
   await using tikv = await startTikv()
   const status = { capacity: "1.001TiB", available: "66.16GiB" }
   const stores = ["Up", "Disconnected"].map((state_name, i) => ({
@@ -97,7 +97,7 @@ test("under PD the status reads rounded sizes, and half of the voters are no quo
     }
   })
   const text = await textAt(tikv.address, "status")
-  expect(text).toContain("store 1 has the least space: 66.2 GiB of 1 TiB free")
+  expect(text).toContain("132 GiB of 2 TiB free")
   expect(text).toContain("no quorum in 1 region")
 })
 
