@@ -359,10 +359,11 @@ export const makeScheduler = Effect.fnUntraced(function* (options: SchedulerOpti
         return region === undefined ? undefined : toRegionStatus(region)
       }),
     observeRegions: (observer) =>
-      cluster.observe((region, evicted) =>
+      cluster.observe((region, evicted, hasSameLeader) =>
         observer(
           toRegionStatus(region),
-          evicted.map(({ meta }) => meta.id)
+          evicted.map(({ meta }) => meta.id),
+          hasSameLeader
         )
       ),
     problems: Effect.sync(() => {

@@ -19,9 +19,9 @@ export interface RegionChanges {
 
 /**
  * Called with each region that is added or updated, and with the regions that were removed because they overlap it. The
- * callback must not throw or block.
+ * callback must not throw or block. `hasSameLeader` is true if this leader has reported the region before, in this term.
  */
-export type RegionObserver = (region: RegionInfo, evicted: ReadonlyArray<RegionInfo>) => void
+export type RegionObserver = (region: RegionInfo, evicted: ReadonlyArray<RegionInfo>, hasSameLeader: boolean) => void
 
 export class Cluster {
   bootstrapped = false
@@ -61,7 +61,9 @@ export class Cluster {
       if (!covers(region.meta, old.meta)) this.gaps.add(old.meta)
     }
     for (const loser of evicted) this.changed.add(loser.meta.id)
-    for (const observer of this.observers) observer(region, evicted)
+    const hasSameLeader =
+      previous?.reported === true && previous.leader?.id === region.leader?.id && previous.term === region.term
+    for (const observer of this.observers) observer(region, evicted, hasSameLeader)
     return evicted
   }
 
@@ -79,7 +81,7 @@ export class Cluster {
     const region = unreportedRegion(meta)
     const evicted = this.regions.put(region)
     for (const loser of evicted) this.changed.add(loser.meta.id)
-    for (const observer of this.observers) observer(region, evicted)
+    for (const observer of this.observers) observer(region, evicted, false)
   }
 
   /** Registers the observer, and returns a function that removes it. */

@@ -328,9 +328,12 @@ export interface SchedulerServiceShape extends Records {
   region(regionId: RegionId): Effect.Effect<RegionStatus | undefined>
   /**
    * Calls `observer` with each region that is reported, and with the ids of the regions that it has replaced. Returns a
-   * function that unsubscribes. The observer must not throw or block.
+   * function that unsubscribes. The observer must not throw or block. `hasSameLeader` is true if this leader has
+   * reported the region before, in this term.
    */
-  observeRegions(observer: (region: RegionStatus, replaced: ReadonlyArray<RegionId>) => void): () => void
+  observeRegions(
+    observer: (region: RegionStatus, replaced: ReadonlyArray<RegionId>, hasSameLeader?: boolean) => void
+  ): () => void
   /** What is wrong now, most urgent first; empty if all is well. It looks at every region. */
   readonly problems: Effect.Effect<ReadonlyArray<Problem>>
   /** The progress of a growth or a repair. It looks at every region. */

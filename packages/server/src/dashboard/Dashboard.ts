@@ -80,7 +80,9 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
   const clock = yield* Clock.Clock
   const traffic = new Traffic(() => clock.currentTimeMillisUnsafe())
   const feed = yield* makeLiveFeed(scheduler, events, traffic)
-  const stop = scheduler.observeRegions((region, replaced) => traffic.onRegion(region, replaced))
+  const stop = scheduler.observeRegions((region, replaced, hasSameLeader) =>
+    traffic.onRegion(region, replaced, hasSameLeader)
+  )
   yield* Effect.addFinalizer(() => Effect.sync(stop))
 
   const { connectKeys } = dashboard

@@ -7,7 +7,7 @@
  * its keys.
  *
  * Memory is bounded: a column that has too many ranges merges neighbours with little traffic. All columns together need
- * at most `columnsMax` × `rangesMax` ranges, some ten megabytes.
+ * at most `columnsMax` × 2 × `rangesMax` ranges, some ten megabytes.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
 import { boundText, compareBytes, compareEnds, copyBytes } from "@reefkv/wire"
@@ -20,7 +20,10 @@ const spreadMsMax = 120_000
 export const rangesMax = 256
 const noEnd = new Uint8Array(0)
 
-/** The keys that were read and written in a key range during a time. An empty end key is +∞. */
+/**
+ * The keys that were read and written in a key range during a time. An empty end key is +∞. The map keeps both arrays,
+ * and reads are faster if a region's samples share them.
+ */
 export interface Sample {
   readonly startKey: Uint8Array
   readonly endKey: Uint8Array
@@ -37,7 +40,7 @@ interface Grid {
 type Traffic = "reads" | "writes"
 interface KeyTraffic {
   /** The start key of the range. */
-  readonly start: Uint8Array
+  start: Uint8Array
   /** The highest end key of the range's samples. It is beyond the next range if a region has split within the column. */
   end: Uint8Array | undefined
   reads: number
@@ -48,6 +51,8 @@ interface Column {
   ranges: Array<KeyTraffic>
 }
 
+const compareKeys = (a: Uint8Array, b: Uint8Array): number => (a === b ? 0 : compareBytes(a, b))
+
 /** The position of the first range that starts at or after `key`. */
 const positionOf = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array): number =>
   firstNotBelow(ranges.length, (at) => compareBytes(ranges[at]!.start, key) < 0)
@@ -55,13 +60,13 @@ const positionOf = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array): number 
 /** Like `positionOf`, for a key that is at or shortly after the position `from`. */
 const positionFrom = (ranges: ReadonlyArray<KeyTraffic>, key: Uint8Array, from: number): number => {
   let position = from
-  while (position < ranges.length && compareBytes(ranges[position]!.start, key) < 0) position++
+  while (position < ranges.length && compareKeys(ranges[position]!.start, key) < 0) position++
   return position
 }
 
-const rangeAt = (ranges: Array<KeyTraffic>, start: Uint8Array, position = positionOf(ranges, start)): KeyTraffic => {
+const rangeAt = (ranges: Array<KeyTraffic>, start: Uint8Array, position: number): KeyTraffic => {
   const found = ranges[position]
-  if (found !== undefined && compareBytes(found.start, start) === 0) return found
+  if (found !== undefined && compareKeys(found.start, start) === 0) return found
   const range = { start, end: undefined, reads: 0, writes: 0 }
   ranges.splice(position, 0, range)
   return range
@@ -99,23 +104,26 @@ export class HeatMap {
   /** Records a heartbeat's counts as they are. The dashboard corrects them first (Traffic.ts), and calls `add`. */
   onRegion({ intervalSeconds, keysRead: reads, keysWritten: writes, region }: RegionStatus): void {
     const toMs = this.nowMs()
-    if (region !== undefined) this.add({ ...region, fromMs: toMs - intervalSeconds * 1_000, toMs, reads, writes })
+    if (region === undefined) return
+    const [startKey, endKey] = [copyBytes(region.startKey), copyBytes(region.endKey)]
+    this.add({ startKey, endKey, fromMs: toMs - intervalSeconds * 1_000, toMs, reads, writes })
   }
 
-  add({ fromMs, reads, toMs, writes, ...keys }: Sample): void {
+  add({ endKey, fromMs, reads, startKey, toMs, writes }: Sample): void {
     if (reads + writes === 0) return
-    const [startKey, endKey] = [copyBytes(keys.startKey), copyBytes(keys.endKey)]
     const { columnMs } = this.grid
     const sinceMs = Math.max(fromMs, toMs - spreadMsMax)
     const untilMs = Math.max(toMs, sinceMs + 1)
     for (let startMs = Math.floor(sinceMs / columnMs) * columnMs; startMs < untilMs; startMs += columnMs) {
       const share = (Math.min(untilMs, startMs + columnMs) - Math.max(sinceMs, startMs)) / (untilMs - sinceMs)
       const column = this.columnAt(startMs)
-      const range = rangeAt(column.ranges, startKey)
+      const position = positionOf(column.ranges, startKey)
+      const range = rangeAt(column.ranges, startKey, position)
+      range.start = startKey
       range.reads += reads * share
       range.writes += writes * share
       if (range.end === undefined || compareEnds(range.end, endKey) < 0) range.end = endKey
-      if (endKey.length > 0) rangeAt(column.ranges, endKey)
+      if (endKey.length > 0) rangeAt(column.ranges, endKey, positionFrom(column.ranges, endKey, position + 1))
       if (column.ranges.length > rangesMax * 2) column.ranges = merged(column.ranges, rangesMax)
     }
   }
@@ -157,7 +165,9 @@ export class HeatMap {
       let position = 0
       for (const range of ranges) {
         position = positionFrom(all, range.start, position)
-        rangeAt(all, range.start, position++)[of] += range[of]
+        const row = rangeAt(all, range.start, position++)
+        row.start = range.start
+        row[of] += range[of]
       }
       if (all.length > rangesMax * 4) all = merged(all, rangesMax * 2)
     }
@@ -171,7 +181,7 @@ export class HeatMap {
       ranges.forEach((range, at) => {
         if (range[of] === 0) return
         // Spread the range's traffic evenly over the rows that it covers, from the row that contains its start key.
-        while (from + 1 < rows.length && compareBytes(rows[from + 1]!.start, range.start) <= 0) from++
+        while (from + 1 < rows.length && compareKeys(rows[from + 1]!.start, range.start) <= 0) from++
         const next = ranges[at + 1]?.start ?? noEnd
         const end = range.end !== undefined && compareEnds(range.end, next) > 0 ? range.end : next
         const to = end.length === 0 ? rows.length : positionFrom(rows, end, from + 1)
@@ -179,10 +189,12 @@ export class HeatMap {
         for (let row = from; row < to; row++) column[row]! += rate
       })
     }
+    for (const column of values)
+      for (let row = 0; row < rows.length; row++) column[row] = Math.round(column[row]! * 10) / 10
     return {
       times: Array.from({ length: count + 1 }, (_, at) => first.startMs + at * columnMs),
       bounds: [...rows.map(({ start }) => boundText(start)), ""],
-      values: values.map((column) => column.map((rate) => Math.round(rate * 10) / 10))
+      values
     }
   }
 }

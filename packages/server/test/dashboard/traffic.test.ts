@@ -1,7 +1,7 @@
 /** The header's rates and the heat map, in virtual time. Heartbeats arrive when a store with default settings sends them. */
 import { describe, expect, test } from "bun:test"
 import type { RegionStatus } from "@reefkv/scheduler"
-import { Traffic } from "../../src/dashboard/Traffic.ts"
+import { idleMetersMax, recentRegionsMax, Traffic } from "../../src/dashboard/Traffic.ts"
 import { regionStatus } from "./rows.ts"
 
 const startMs = 15_000_000
@@ -17,13 +17,16 @@ const start = () => {
     second = time
   }
   const beat = (time: number, keysWritten: number, more = {}) => {
-    const { id = 1, from = "", to = "", replaced = [], ...part } = more
+    const { id = 1, from = "", to = "", replaced = [], hasSameLeader = false, ...part } = more
     at(time)
     const intervalSeconds = Math.floor(time) - Math.floor(regions.get(id)?.second ?? 0)
     const status = regionStatus(id, from, to, { keysWritten, intervalSeconds, ...part })
+    const before = regions.get(id)?.status.region
+    const isSameRange = `${before?.startKey} ${before?.endKey}` === `${status.region.startKey} ${status.region.endKey}`
+    status.region.regionEpoch.version = (before?.regionEpoch.version ?? 1) + (isSameRange ? 0 : 1)
     for (const old of replaced) if (old !== 1) regions.delete(old)
     regions.set(id, { status, second })
-    traffic.onRegion(status, replaced)
+    traffic.onRegion(status, replaced, hasSameLeader)
   }
   beat(0, 0)
   return {
@@ -131,6 +134,98 @@ describe("traffic", () => {
     for (const i of [1, 2, 3]) beat(i * seconds, 1_000 * seconds)
     at(4 * seconds)
     expect([header(), columns().slice(-3 * seconds)]).toEqual([1_000, times(3 * seconds, 1_000)])
+  })
+
+  /** The header at each second, while the heartbeats arrive. They are given as the keys written, by second. */
+  const headers = (keys: Record<number, number>, seconds: number, more = (_second: number) => ({})) => {
+    const { at, beat, columns, header, traffic } = start()
+    const rates = Array.from({ length: seconds + 1 }, (_, second) => {
+      at(second)
+      if (second in keys) beat(second, keys[second], more(second))
+      const before = header()
+      traffic.takeExpired()
+      expect(header()).toBe(before)
+      return before
+    })
+    return { rates, columns: columns() }
+  }
+
+  test("a small load remains in the header and in the heat map when a big one has ended", () => {
+    const { columns, rates } = headers({ 10: 50, 18: 2_040, 20: 2_010, 30: 1_050, 40: 50 }, 40)
+    expect(rates.slice(10)).toEqual([...times(8, 5), ...times(6, 1_005), ...times(17, 5)])
+    expect(columns).toEqual([...times(16, 5), ...times(4, 1_005), 505, 505, ...times(18, 5)])
+  })
+
+  test("a small load that began during a big one is shown from its first heartbeat", () => {
+    expect(headers({ 2: 2_000, 12: 50 }, 21).rates.slice(12)).toEqual(times(10, 5))
+  })
+
+  test("a small load that has ended does not return after a big one", () => {
+    const { rates } = headers({ 10: 50, 12: 0, 14: 2_000 }, 22)
+    expect(rates.slice(12)).toEqual([0, 0, ...times(4, 1_000), ...times(5, 0)])
+  })
+
+  test("a load near the rate from which a store reports often never shows as 0", () => {
+    const { rates } = headers({ 10: 950, 16: 630, 18: 210, 28: 950 }, 37)
+    expect(rates.slice(10)).toEqual([...times(6, 95), ...times(12, 105), ...times(10, 95)])
+  })
+
+  test("a small load does not drop to 0 at a heartbeat between two writes, but when it has ended", () => {
+    const { rates } = headers({ 2: 1, 4: 0, 6: 2, 8: 0, 10: 0, 12: 0, 14: 0, 16: 0 }, 16)
+    expect(rates.slice(2)).toEqual([...times(14, 1), 0])
+  })
+
+  test("a small load lasts until the second heartbeat of a new leader, and an expired load does not return", () => {
+    const newTerm = (second: number) => (second > 10 ? { term: 7 } : {})
+    expect(headers({ 10: 50, 19: 95, 29: 50 }, 29, newTerm).rates.slice(10)).toEqual(times(20, 5))
+    expect(headers({ 10: 50, 30: 95 }, 35, newTerm).rates.slice(22)).toEqual(times(14, 0))
+  })
+
+  test("with many active regions the last five minutes have coarse columns, until those have passed", () => {
+    const { at, beat, traffic } = start()
+    const columnSeconds = () => {
+      const [first, second] = traffic.heat("writes", 5).times
+      return (second - first) / 1_000
+    }
+    const beatAll = (second: number, count: number, keys: number) => {
+      for (let id = 2; id < 2 + count; id++)
+        beat(second, keys, { id, from: `${id}`, to: `${id}!`, hasSameLeader: true })
+    }
+    beatAll(10, recentRegionsMax, 10)
+    beatAll(20, recentRegionsMax, 10)
+    expect(columnSeconds()).toBe(1)
+    beatAll(30, 2 * recentRegionsMax, 10)
+    expect(columnSeconds()).toBe(15)
+    beatAll(40, 2 * recentRegionsMax, 0)
+    beatAll(320, 1, 10)
+    expect(columnSeconds()).toBe(15)
+    at(331)
+    expect(columnSeconds()).toBe(1)
+  })
+
+  test("with thousands of active regions the newest column agrees with the header", () => {
+    const { at, beat, columns, header } = start()
+    for (let id = 2; id < 2_002; id++)
+      beat(10, id === 700 ? 900 : 10, { id, from: `${id}`, to: `${id}!`, hasSameLeader: true })
+    at(19)
+    expect(header()).toBe(2_089)
+    expect(Math.abs(columns().at(-1) - 2_089)).toBeLessThan(20)
+  })
+
+  test("among many idle regions a single heartbeat with writes is counted, unless its leader is new", () => {
+    const { beat, header, traffic } = start()
+    for (let id = 2; id < 2 * idleMetersMax; id++) beat(0, 0, { id })
+    expect(traffic.meters.size).toBeLessThanOrEqual(idleMetersMax)
+    beat(10, 50, { id: 2_000, hasSameLeader: true })
+    beat(10, 900, { id: 2_001 })
+    expect(header()).toBe(5)
+  })
+
+  test("a burst before a quick heartbeat is not shown as the rate of the following seconds", () => {
+    const { beat, columns, header } = start()
+    beat(0.5, 400)
+    beat(3, 5)
+    expect([header(), columns()]).toEqual([2, [401, 2, 2]])
   })
 
   test("heartbeats in quick succession are measured together", () => {

@@ -13,8 +13,11 @@ import { useCluster, usePolled } from "../state/useLive.ts"
 import { HeatPicture } from "./HeatPicture.tsx"
 import type { HeatCell } from "./paintHeat.ts"
 
-/** The longer periods have columns of 15 seconds, and cost the scheduler more. */
-const POLL_MS = { m5: 2_000, m15: 5_000, m60: 5_000 } as const
+/** Columns of 15 seconds are asked for less often. Longer periods have them, and so do clusters with many active regions. */
+const pollMs = (heat: Heat | undefined): number => {
+  const [first = 0, second = 0] = heat?.times ?? []
+  return second - first > 1_000 ? 10_000 : 2_000
+}
 const ROWS_IN_VIEW_MIN = 4
 const ranges = { m5: "5 min", m15: "15 min", m60: "1 hour" } as const
 const sides = { writes: "writes", reads: "reads" } as const
@@ -28,7 +31,7 @@ export const TrafficView = () => {
   const [range, setRange] = useState<keyof typeof ranges>("m5")
   const [span, setSpan] = useState<Span>(whole)
   const [at, setAt] = useState<HeatCell>()
-  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), POLL_MS[range])
+  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), pollMs)
   const rows = Math.max(1, (heat?.bounds.length ?? 0) - 1)
   const newest = heat?.values.at(-1)?.reduce((sum, value) => sum + value, 0)
   const known =

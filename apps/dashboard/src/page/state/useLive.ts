@@ -17,15 +17,20 @@ export interface Loaded<A> {
 }
 
 /** Loads again at intervals while the component is there. A new `key` forgets the old value. */
-export const usePolled = <A>(key: string, load: () => Promise<A>, intervalMs: number): Loaded<A> => {
+export const usePolled = <A>(
+  key: string,
+  load: () => Promise<A>,
+  intervalMs: number | ((value: A | undefined) => number)
+): Loaded<A> => {
   const [loaded, setLoaded] = useState<Loaded<A> & { readonly key: string }>({ key, value: undefined, error: "" })
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key names everything that `load` depends on.
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined
     let gone = false
     const again = async (): Promise<void> => {
+      let value: A | undefined
       try {
-        const value = await load()
+        value = await load()
         if (!gone) setLoaded({ key, value, error: "" })
       } catch (error) {
         if (!gone)
@@ -35,7 +40,7 @@ export const usePolled = <A>(key: string, load: () => Promise<A>, intervalMs: nu
             error: String(error instanceof Error ? error.message : error)
           }))
       }
-      if (!gone) timer = setTimeout(again, intervalMs)
+      if (!gone) timer = setTimeout(again, typeof intervalMs === "number" ? intervalMs : intervalMs(value))
     }
     void again()
     return () => {
