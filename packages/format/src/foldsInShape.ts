@@ -17,8 +17,7 @@ import { isPartlyFolded } from "./indexPaths.ts"
  * The array is invalid JSON, and the error quotes the advice. Because of `/i`, older releases do not parse the name when
  * they read, when they store the shape, or when they look for the index of a reference.
  */
-const guard =
-  '["","upgrade",reefkv_must_be_upgraded_to_write_a_collection_with_an_index_that_has_a_list_in_ignoreCase,""]/i'
+const guard = '["","upgrade",reefkv_must_be_upgraded_to_write_a_collection_with_an_index_that_has_ignoreCaseIn,""]/i'
 
 export interface Indexes {
   readonly unique: ReadonlyArray<string>

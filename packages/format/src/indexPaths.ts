@@ -16,10 +16,11 @@ export interface IndexWithOptions<On> {
   readonly on: On
   /**
    * Compares strings without regard to their case, or to whether their accents are composed. Rows keep their own
-   * spelling. `true` applies to all fields of `on`, including a tenant's id. A list, such as `["name"]`, applies only to
-   * the fields that it names.
+   * spelling. It applies to all fields of `on`, including a tenant's id.
    */
-  readonly ignoreCase?: boolean | ReadonlyArray<On extends ReadonlyArray<infer Field> ? Field : On> | undefined
+  readonly ignoreCase?: boolean | undefined
+  /** Works like `ignoreCase`, but only for these fields of `on`, such as `["name"]`. */
+  readonly ignoreCaseIn?: ReadonlyArray<string> | undefined
   /**
    * Includes the rows whose field is null or absent. `by(field, null)` finds them, and they sort first. A search with `to` leaves
    * them out, unless it has `from: null`. A unique index can have several of them.
@@ -46,11 +47,11 @@ export const isWithOptions = (index: IndexFields): index is IndexWithOptions<Fie
 /** Returns the stored name of a declared index. */
 export const indexNameOf = (index: IndexFields): string => {
   if (!isWithOptions(index)) return Array.isArray(index) ? JSON.stringify(index) : String(index)
-  const { ignoreCase } = index
+  const { ignoreCase, ignoreCaseIn } = index
   const fields = [index.on].flat()
   const nulls = index.nulls === true
-  if (!Array.isArray(ignoreCase)) return indexNameWith(fields, { ignoreCase: ignoreCase === true, nulls })
-  const foldedAt = fields.flatMap((field, at) => (ignoreCase.includes(field) ? at : []))
+  if (ignoreCaseIn === undefined) return indexNameWith(fields, { ignoreCase: ignoreCase === true, nulls })
+  const foldedAt = fields.flatMap((field, at) => (ignoreCaseIn.includes(field) ? at : []))
   return indexNameWith(fields, { ignoreCase: true, nulls, ...(foldedAt.length < fields.length && { foldedAt }) })
 }
 

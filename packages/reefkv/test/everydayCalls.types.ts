@@ -183,20 +183,16 @@ export const foldedFields = (db: Database) => {
   const table = db.in(
     collection("posts", {
       ...options,
-      unique: [{ on: ["author", "slug"], ignoreCase: ["slug"] }],
-      index: ["at", { on: ["place.city", "tags[]"], ignoreCase: ["tags[]"], nulls: true }]
+      unique: [{ on: ["author", "slug"], ignoreCaseIn: ["slug"] }],
+      index: ["at", { on: ["place.city", "tags[]"], ignoreCaseIn: ["tags[]"], nulls: true }]
     })
   )
   table.getBy(["author", "slug"], [1, "A"])
   table.by(["place.city", "tags[]"], [null, "x"])
   // @ts-expect-error: the index is not unique
   table.getBy("at", new Date())
-  // @ts-expect-error: the field is not in `on`
-  collection("posts", { ...options, unique: [{ on: ["author", "at"], ignoreCase: ["slug"] }] })
-  // @ts-expect-error: the field is only in the `on` of another index
-  collection("posts", { ...options, index: [{ on: "slug" }, { on: ["author", "at"], ignoreCase: ["slug"] }] })
   // @ts-expect-error: a single field needs an array too
-  collection("posts", { ...options, index: [{ on: ["author", "slug"], ignoreCase: "slug" }] })
+  collection("posts", { ...options, index: [{ on: ["author", "slug"], ignoreCaseIn: "slug" }] })
 }
 
 export const genericOptions = <Row, F extends IndexOn<Row>>(on: F, ignoreCase: boolean) =>
@@ -214,8 +210,7 @@ export const sharedOptions = <F extends IndexFields>(unique: Array<F>, index: Ar
 export const narrowedOptions = <F extends Extract<IndexFields, object> & { on: "slug" }>(one: F) =>
   collection("posts", { key: [Number], value: unchecked<Post>(), index: [one] })
 
-export const computedList = (ignoreCase: Array<string>) =>
-  collection("posts", { key: [Number], value: unchecked<Post>(), unique: [{ on: ["author", "slug"], ignoreCase }] })
+export const ignoresCase = (index: Extract<IndexFields, { on: unknown }>): boolean => index.ignoreCase ?? false
 
 export const filters = (db: Database) => {
   const table = db.in(posts)

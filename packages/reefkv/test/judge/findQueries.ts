@@ -86,7 +86,7 @@ export class FindDraw {
     }
   }
 
-  /** With `folds`, most indexes get a list in `ignoreCase`, which is drawn from that stream. */
+  /** With `folds`, most indexes get `ignoreCaseIn`, which is drawn from that stream. */
   indexes(folds?: Rng) {
     const { rng } = this
     const drawn = Array.from({ length: rng.below(7) }, () => this.fields(rng.between(1, 3)))
@@ -99,7 +99,9 @@ export class FindDraw {
         ignoreCase: fields.some((field) => textFields.includes(field)) && rng.chance(0.25)
       }
       const folded = fields.filter((field) => folds?.chance(textFields.includes(field) ? 0.7 : 0.2))
-      all[isUnique ? "unique" : "index"].push(folded.length === 0 ? index : { ...index, ignoreCase: folded })
+      all[isUnique ? "unique" : "index"].push(
+        folded.length === 0 ? index : { ...index, ignoreCase: false, ignoreCaseIn: folded }
+      )
     }
     return all
   }

@@ -45,6 +45,6 @@ test("references refuse the same writes as SQLite's foreign keys", async () => {
   }
 }, 120_000)
 
-test("find gets SQLite's answers with a list in ignoreCase", async () => {
+test("find gets SQLite's answers with ignoreCaseIn", async () => {
   expect(await judgeFind(3, 300, 6, true)).toBeUndefined()
 }, 120_000)

@@ -19,8 +19,8 @@ const ids = async (list) => (await list.toArray()).map(([[id]]) => id)
 const on = ["tenant", "name"]
 const tagged = ["tenant", "tags[]"]
 const folding = {
-  unique: [{ on, ignoreCase: ["name"] }],
-  index: [{ on: tagged, ignoreCase: ["tags[]"], nulls: true }]
+  unique: [{ on, ignoreCaseIn: ["name"] }],
+  index: [{ on: tagged, ignoreCaseIn: ["tags[]"], nulls: true }]
 }
 const rows = [
   [[1], { tenant: "A", name: "Ada", age: 1, tags: ["X"] }],
@@ -164,16 +164,16 @@ for (const [version, commit] of [["0.2", "646aee5a"], ["0.3", "4f46eaab"], ...co
     if (minor < 12) return
 
     test("stores the same bytes for true as today's release does for a list of all fields", async () => {
-      const optionsWith = (ignoreCase) => ({
-        unique: [{ on, ignoreCase }],
+      const optionsWith = (folding) => ({
+        unique: [{ on, ...folding }],
         index: ["tags[]", { on: "age", nulls: true }]
       })
-      await old.in(oldDefinition(optionsWith(true))).putMany(rows)
+      await old.in(oldDefinition(optionsWith({ ignoreCase: true }))).putMany(rows)
       const before = await bytesOf(db)
       await world.store.transaction(async (txn) => {
         for (const [key] of before) txn.delete(key)
       })
-      await db.in(define(optionsWith(on.toReversed()))).putMany(rows)
+      await db.in(define(optionsWith({ ignoreCaseIn: on.toReversed() }))).putMany(rows)
       expect(await bytesOf(db)).toEqual(before)
     })
 

@@ -1,5 +1,5 @@
 /** The types of the fields and paths that an index can name. */
-import type { FieldNames, IndexWithOptions, KeyPart } from "@reefkv/format/internal"
+import type { IndexWithOptions, KeyPart } from "@reefkv/format/internal"
 
 type Ordered = KeyPart | Date | null | undefined
 
@@ -65,25 +65,8 @@ export type IndexOn<Value> =
   | IndexPath<Value>
   | readonly [IndexPath<Value>, IndexPath<Value>, ...ReadonlyArray<IndexPath<Value>>]
 
-/**
- * An index with options whose `ignoreCase` is no list literal. The compiler cannot check the fields in a `string[]`, so
- * `collection` does.
- */
-type WithAnyFields<On> = Omit<IndexWithOptions<On>, "ignoreCase"> & {
-  readonly ignoreCase?: boolean | (ReadonlyArray<string> & { readonly 0?: never }) | undefined
-}
-
 /** An element of `unique` or `index`. */
-export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>> | WithAnyFields<IndexOn<Value>>
-
-type WithOwnFields<Index> = Index extends { readonly on: infer On } ? IndexWithOptions<On> : never
-
-/**
- * The type of `unique` and `index`. A list in `ignoreCase` can name only fields of its own `on`. The other forms are
- * spelled out, so that the compiler also accepts them if `Index` is generic.
- */
-export type DeclaredIndexes<Index> = ReadonlyArray<Index> &
-  NoInfer<ReadonlyArray<FieldNames | WithAnyFields<FieldNames> | WithOwnFields<Index>>>
+export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>>
 
 type PropertyOf<Value, Name> = Value extends unknown ? (Name extends keyof Value ? Value[Name] : never) : never
 type ElementOf<Value> = Value extends Elements<infer Element> ? Element : never

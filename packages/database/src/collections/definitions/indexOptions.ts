@@ -58,13 +58,13 @@ export const checkDeclaredIndexes = (
 
 const checkIndexOptions = (
   collection: string,
-  { ignoreCase, nulls, on, ...others }: IndexWithOptions<unknown>
+  { ignoreCase, ignoreCaseIn, nulls, on, ...others }: IndexWithOptions<unknown>
 ): void => {
   const unknown = Object.keys(others)
   if (unknown.length > 0) {
     throw refusal(
       collection,
-      `unknown option ${unknown.join(", ")} of an index; valid options are on, ignoreCase and nulls`
+      `unknown option ${unknown.join(", ")} of an index; valid options are on, ignoreCase, ignoreCaseIn and nulls`
     )
   }
   if (typeof on !== "string" && !Array.isArray(on)) {
@@ -72,17 +72,22 @@ const checkIndexOptions = (
   }
   const wrong = (option: string, problem: string) =>
     refusal(collection, `${option} of the index on ${shown(on)} ${problem}`)
-  if (nulls !== undefined && typeof nulls !== "boolean")
-    throw wrong("nulls", `must be true or false, got ${shown(nulls)}`)
-  if (ignoreCase === undefined || typeof ignoreCase === "boolean") return
   const fields: ReadonlyArray<unknown> = [on].flat()
-  if (!Array.isArray(ignoreCase) || ignoreCase.length === 0) {
-    const got = Array.isArray(ignoreCase) ? "an empty array" : shown(ignoreCase)
-    throw wrong("ignoreCase", `must be true or false, or an array of fields like [${shown(fields.at(-1))}], got ${got}`)
+  for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
+    if (value === undefined || typeof value === "boolean") continue
+    const advice = value === ignoreCase && Array.isArray(value) ? ". For some fields, use ignoreCaseIn" : ""
+    throw wrong(option, `must be true or false, got ${shown(value)}${advice}`)
   }
-  for (const [at, field] of ignoreCase.entries()) {
-    if (!fields.includes(field)) throw wrong("ignoreCase", `names ${shown(field)}, which is not in "on"`)
-    if (ignoreCase.indexOf(field) < at) throw wrong("ignoreCase", `names ${shown(field)} twice`)
+  if (ignoreCaseIn === undefined) return
+  if (ignoreCase === true)
+    throw wrong("ignoreCaseIn", "cannot be combined with ignoreCase, which applies to all fields")
+  if (!Array.isArray(ignoreCaseIn) || ignoreCaseIn.length === 0) {
+    const got = Array.isArray(ignoreCaseIn) ? "an empty array" : shown(ignoreCaseIn)
+    throw wrong("ignoreCaseIn", `must be an array of fields like [${shown(fields.at(-1))}], got ${got}`)
+  }
+  for (const [at, field] of ignoreCaseIn.entries()) {
+    if (!fields.includes(field)) throw wrong("ignoreCaseIn", `names ${shown(field)}, which is not in "on"`)
+    if (ignoreCaseIn.indexOf(field) < at) throw wrong("ignoreCaseIn", `names ${shown(field)} twice`)
   }
 }
 

@@ -1,4 +1,4 @@
-/** Indexes with a list of fields in `ignoreCase`. */
+/** Indexes with `ignoreCaseIn`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { entryStart, indexNameOf } from "@reefkv/format/internal"
 import { listCollections, rowsIn } from "@reefkv/format/internal/browse"
@@ -23,7 +23,8 @@ const putAll = (rows: ReadonlyArray<object>, options = {}) =>
 const storedIndexes = async () => (await world.run(listCollections(world.txn.snapshot())))[0]?.indexes
 const user = (tenant: string, name: string) => ({ tenant, name })
 const on = ["tenant", "name"]
-const byName = { on, ignoreCase: ["name"] }
+const folding = (folded) => (Array.isArray(folded) ? { ignoreCaseIn: folded } : { ignoreCase: folded })
+const byName = { on, ignoreCaseIn: ["name"] }
 const unique = { unique: [byName] }
 const people = [user("A", "bob"), user("a", "Ada"), user("A", "ADA"), user("A", "Cy"), user("a", "BOB")]
 const taken = { reason: "taken", field: JSON.stringify(on) }
@@ -51,7 +52,7 @@ describe.each(["before", "after"])("%s the index is filled", (when) => {
 
   test("the list can name paths and arrays, beside nulls", async () => {
     const on = ["tags[]", "tenant", "home.city"]
-    const users = await start({ index: [{ on, ignoreCase: ["home.city", "tags[]"], nulls: true }] }, [
+    const users = await start({ index: [{ on, ignoreCaseIn: ["home.city", "tags[]"], nulls: true }] }, [
       { tags: ["X", "x"], tenant: "A", home: { city: "Oslo" } },
       { tags: ["x"], tenant: "a", home: { city: "Oslo" } },
       { tags: [], tenant: "A", home: { city: "OSLO" } }
@@ -70,14 +71,14 @@ test("a unique index refuses another spelling only in the same tenant, also if i
     message: "users[9]: the row [2] has the same tenant and name, ignoring the case of name"
   })
   await table().put([9], user("a", "Cy"))
-  expect(await storedIndexes()).toMatchObject([{ fields: on, isUnique: true, options: ["ignoreCase: name"] }])
+  expect(await storedIndexes()).toMatchObject([{ fields: on, isUnique: true, options: ["ignoreCaseIn: name"] }])
   expect(await db.dropIndex(define({ index: [byName] }), on)).toBe(true)
   await table().put([10], user("a", "CY"))
   expect(await db.checkIndexes(define())).toMatchObject({ entries: 7, faults: 0 })
 })
 
 test("an index whose first field is folded can be made unique", async () => {
-  const index = { on: ["name", "tenant"], ignoreCase: ["name"] }
+  const index = { on: ["name", "tenant"], ignoreCaseIn: ["name"] }
   await putAll(people, { index: [index] })
   await db.indexed(define({ unique: [index] }))
   await expect(table().put([9], user("A", "CY"))).rejects.toMatchObject({ reason: "taken" })
@@ -85,7 +86,7 @@ test("an index whose first field is folded can be made unique", async () => {
 })
 
 test("the stored name does not depend on the order of the list, and a list of all fields means true", () => {
-  const nameOf = (ignoreCase) => indexNameOf({ on: ["a", "b", "c"], ignoreCase })
+  const nameOf = (folded) => indexNameOf({ on: ["a", "b", "c"], ...folding(folded) })
   expect(
     [
       ["a", "c"],
@@ -93,17 +94,22 @@ test("the stored name does not depend on the order of the list, and a list of al
     ].map(nameOf)
   ).toEqual(Array(2).fill('["",[0,2],"a","b","c"]/i'))
   expect([["c", "a", "b"], true].map(nameOf)).toEqual(Array(2).fill('["a","b","c"]/i'))
-  expect(indexNameOf({ on: "a", ignoreCase: ["a"] })).toBe('["a"]/i')
+  expect(indexNameOf({ on: "a", ignoreCaseIn: ["a"] })).toBe('["a"]/i')
 })
 
 test.each([
   [["email"], 'names "email", which is not in "on"'],
   [[1], 'names 1, which is not in "on"'],
   [["name", "name"], 'names "name" twice'],
-  [[], 'must be true or false, or an array of fields like ["name"], got an empty array'],
-  ["name", 'must be true or false, or an array of fields like ["name"], got "name"']
-])("ignoreCase: %j is refused", (ignoreCase, problem) => {
-  expect(() => define({ index: [{ on, ignoreCase }] })).toThrow(problem)
+  [[], 'must be an array of fields like ["name"], got an empty array'],
+  ["name", 'must be an array of fields like ["name"], got "name"']
+])("ignoreCaseIn: %j is refused", (ignoreCaseIn, problem) => {
+  expect(() => define({ index: [{ on, ignoreCaseIn }] })).toThrow(problem)
+})
+
+test("a list belongs in ignoreCaseIn, and excludes ignoreCase", () => {
+  expect(() => define({ index: [{ on, ignoreCase: ["name"] }] })).toThrow("For some fields, use ignoreCaseIn")
+  expect(() => define({ index: [{ ...byName, ignoreCase: true }] })).toThrow("cannot be combined with ignoreCase")
 })
 
 test("after a change from true, the old constraint applies until dropIndex", async () => {
@@ -122,12 +128,14 @@ test("after a change from true, the old constraint applies until dropIndex", asy
 })
 
 test.each([[["nick"]], [["tenant"]], [true], [false]])(
-  "a renamed field stays unique beside an index with ignoreCase: %j",
-  async (ignoreCase) => {
+  "a renamed field stays unique beside an index that folds %j",
+  async (folded) => {
     const up = ({ nick, tenant }) => ({ tenant, name: nick })
     const down = ({ name, tenant }) => ({ tenant, nick: name })
     const newer = { ...unique, migrations: [{ up, down, keeps: ["tenant"], renames: { nick: "name" } }] }
-    await putAll([user("A", "Ada"), user("a", "Bob")].map(down), { unique: [{ on: ["tenant", "nick"], ignoreCase }] })
+    await putAll([user("A", "Ada"), user("a", "Bob")].map(down), {
+      unique: [{ on: ["tenant", "nick"], ...folding(folded) }]
+    })
     for (const _ of ["before the upgrade", "after it"]) {
       const users = table(newer)
       await expect(users.put([3], user("A", "ADA"))).rejects.toMatchObject(taken)
@@ -150,7 +158,7 @@ test("a search finds the default of a folded field", async () => {
 })
 
 test("find tests only the folded fields, and uses the ranges and the order of the others", async () => {
-  const options = { index: [{ on: ["tenant", "name", "at"], ignoreCase: ["name"] }] }
+  const options = { index: [{ on: ["tenant", "name", "at"], ignoreCaseIn: ["name"] }] }
   const rows = Array.from({ length: 500 }, (_, i) => ({
     ...people[i % 5],
     tenant: i < 10 ? people[i % 5].tenant : "z",
@@ -176,7 +184,7 @@ test("the index serves a reference on its fields that are not folded", async () 
   await putAll([user("A", "Ada")], { ...unique, references })
   await expect(db.in(tenants).delete("A")).rejects.toMatchObject({ reason: "has-children" })
   expect(await db.in(tenants).delete("a")).toBe(true)
-  expect(() => define({ index: [{ on, ignoreCase: ["tenant"] }], references })).toThrow("without ignoreCase")
+  expect(() => define({ index: [{ on, ignoreCaseIn: ["tenant"] }], references })).toThrow("without ignoreCase")
 })
 
 test("load and copyFrom maintain the index, and a repair restores an entry", async () => {

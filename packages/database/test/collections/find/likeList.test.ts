@@ -97,7 +97,7 @@ const check = async (table, indexes, declared) => {
   }
 }
 
-/** From this round on, `ignoreCase` is a list of fields. */
+/** From this round on, the indexes have `ignoreCaseIn`. */
 const firstWithLists = 6
 const someOf = (on) => {
   const first = pick(on)
@@ -115,7 +115,7 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7, 8])(
     const declared = indexes.map((on) => ({
       on: on.length === 1 ? on[0] : on,
       nulls: random(3) === 0,
-      ignoreCase: round < firstWithLists ? random(6) === 0 : someOf(on)
+      ...(round < firstWithLists ? { ignoreCase: random(6) === 0 } : { ignoreCaseIn: someOf(on) })
     }))
     const isUnique = ({ on }) => [on].flat().includes("code")
     const rows = collection("rows", {
