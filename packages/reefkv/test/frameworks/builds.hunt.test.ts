@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import { writeRepository } from "../installable.ts"
 import { allParts, makeMailServer } from "./checks.ts"
-import { nextFiles, nuxtFiles, svelteKitFiles, works } from "./recipes.ts"
+import { nextFiles, nuxtFiles, partsOfCopies, svelteKitFiles, works } from "./recipes.ts"
 import { buildTimeoutMs, call, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
 const slow = (name: string, body: () => Promise<void>) => test(name, body, buildTimeoutMs)
@@ -46,10 +46,6 @@ describe.skipIf(!canInstall)("from the tarball (on Linux x64)", () => {
       sql: node
     })
   })
-
-  slow("Next.js with Turbopack and no setting runs the recipe, and says what SQL in a route needs", () =>
-    worksAlone(workshop, {}, [], { ...allParts, sql: expect.stringContaining('serverExternalPackages: ["reefkv"]') })
-  )
 
   slow("Next.js with webpack and the package as an external", () =>
     worksAlone(workshop, { serverExternalPackages: ["reefkv"] }, ["--webpack"])
@@ -115,6 +111,6 @@ describe.skipIf(!canInstall)("from git (on Linux x64)", () => {
     const server = await workshop.serve([next, "start"])
     expect(await call(server, "/count", {})).toEqual({ version: 1, visits: 1 })
     await server.process.stop()
-    await worksAlone(workshop, {}, [])
+    await worksAlone(workshop, {}, [], partsOfCopies)
   })
 })

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { livesThroughRestart, nextFiles, nuxtFiles, svelteKitFiles, works } from "./recipes.ts"
+import { livesThroughRestart, nextFiles, nuxtFiles, partsOfCopies, svelteKitFiles, works } from "./recipes.ts"
 import { buildTimeoutMs, canInstall, next, nextConfig, Workshop } from "./Workshop.ts"
 
 describe.skipIf(!canInstall)("the recipes (on Linux x64)", () => {
@@ -32,7 +32,7 @@ describe.skipIf(!canInstall)("the recipes (on Linux x64)", () => {
         expect(await (await fetch(`http://${address}/`)).text()).toContain("<h1>Ada</h1>")
       })
       workshop.begin()
-      await works(workshop, [join(shipped, "server.js")])
+      await works(workshop, [join(shipped, "server.js")], partsOfCopies)
     },
     buildTimeoutMs
   )

@@ -90,3 +90,6 @@ export const works = async (workshop: Workshop, command: ReadonlyArray<string>, 
   await livesThroughRestart(workshop, command, { REEFKV_PD: address })
   await cluster.stop()
 }
+
+/** Without `serverExternalPackages`, a route has another copy of the package than the one that opened the database. */
+export const partsOfCopies = { ...allParts, sql: expect.stringContaining('serverExternalPackages: ["reefkv"]') }
