@@ -19,22 +19,29 @@ export interface WithReferences {
 export const parentFieldsOf = ({ references = [] }: WithReferences): ReadonlyArray<string> =>
   references.flatMap(({ stored }) => (stored.isInKey ? [] : stored.fields))
 
+/** The fields that a transform can add. A transform of the field itself can add it only through `make`. */
 const guardedOf = memoized((definition: WithReferences) =>
-  parentFieldsOf(definition).filter((field) =>
-    valueSourcesOf(definition.schema).some((one) => !one.isDefault && isOnPath(one, stepsOf(field) ?? [field]))
-  )
+  parentFieldsOf(definition).filter((field) => {
+    const path = stepsOf(field) ?? [field]
+    return valueSourcesOf(definition.schema).some(
+      (one) => !one.isDefault && isOnPath(one, one.make ? path : path.slice(0, -1))
+    )
+  })
 )
 
 /** Like `withDefaults`, but leaves absent parent keys absent. `added` lists each withheld field with undefined. */
-export const withStoredParents = (definition: WithReferences, row: unknown, added?: Added, computes = false) => {
-  const { references, schema } = definition
-  const lacking = references && guardedOf(definition).filter((field) => lacksField(row, field))
-  if (!lacking?.length) return withDefaults(schema, row, added, computes)
-  const absent = lacking.flatMap((field) => {
-    const path = stepsOf(field) ?? [field]
-    return absentIn(row, path).map((place) => ({ ...place, path }))
-  })
-  return andThen(withDefaults(schema, row, added, computes), (value) => {
+export const withStoredParents = (definition: WithReferences, row: unknown, added?: Added, computes = false) =>
+  definition.references && guardedOf(definition).length > 0
+    ? withheld(definition, row, added, computes)
+    : withDefaults(definition.schema, row, added, computes)
+
+/** A separate function, so that the reads of other collections do not allocate its closures. */
+const withheld = (definition: WithReferences, row: unknown, added: Added | undefined, computes: boolean): unknown => {
+  const lacking = guardedOf(definition).filter((field) => lacksField(row, field))
+  // A field that looks like a path can also be a literal property name.
+  const paths = lacking.flatMap((field) => [stepsOf(field) ?? [], [field]])
+  const absent = paths.flatMap((path) => absentIn(row, path).map((place) => ({ ...place, path })))
+  return andThen(withDefaults(definition.schema, row, added, computes), (value) => {
     for (const { holder, path, steps } of absent) {
       if (!removeFrom(holder, steps) || added === undefined) continue
       const at = added.findIndex(([other]) => isEqual(other, path))

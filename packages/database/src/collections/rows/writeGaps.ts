@@ -9,6 +9,7 @@ import {
   gapsOf,
   join,
   lacksField,
+  pathOf,
   type Row,
   rowsOf,
   unpackKey
@@ -16,6 +17,7 @@ import {
 import { CollectionError } from "../../errors/errors.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { encoded } from "../../schemas/validated.ts"
+import type { Added } from "../../schemas/withDefaults.ts"
 import { declaredFieldsOf, fieldsOf } from "../definitions/indexEntries.ts"
 import { covers, valuesOf } from "../shapes/indexDefaults.ts"
 import type { Target } from "../shapes/Target.ts"
@@ -32,13 +34,17 @@ export const gapsIn = async (
   stored: unknown
 ): Promise<ReadonlyArray<DefaultedField>> => {
   const gaps: Array<DefaultedField> = []
+  const added: Added = []
   let read: unknown
   for (const one of defaulted) {
     const { field } = one
     if (!lacksField(stored, field)) continue
     if (writer?.defaults.some((own) => own.field === field && covers(own, one))) {
-      read ??= await valueToStore(writer.definition, row, join(rowsOf(collection), packed))
-      if (isEqual(valuesOf(stored, field), valuesOf(read, field))) continue
+      const { definition } = writer
+      // A version without the reference reads the parent key that this version withholds, so run the transforms.
+      read ??= await valueToStore(definition, row, join(rowsOf(collection), packed), added, !!definition.references)
+      const isWithheld = added.some(([path, value]) => value === undefined && pathOf(path, path.length) === field)
+      if (!isWithheld && isEqual(valuesOf(stored, field), valuesOf(read, field))) continue
     }
     gaps.push(one)
   }

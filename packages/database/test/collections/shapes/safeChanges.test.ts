@@ -163,6 +163,21 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     expect(await outcome(db.in(users).put(2, rowOf(2)))).toBe("ok")
   })
 
+  test.each([{}, { added: 7 }])("a repair keeps the gap of %j for a version without the reference", async (stored) => {
+    const plain = object({ team: optional(number), added: withDefault(number, 7) })
+    const value = standard(transformed(plain, (row) => ({ team: 1, ...row })))
+    const computing = define("users", { index: ["team"], value })
+    await program().indexed(computing)
+    const db = program()
+    await db.in(define("users", { index: ["team"] })).put(1, stored)
+    const users = define("users", { ...reference("team"), value, index: ["team", "added"] })
+    await db.indexed(users)
+    await db.checkIndexes(users, { repair: true })
+    expect(await db.in(users).get(1)).toEqual({ added: 7 })
+    expect((await db.in(computing).get(1)).team).toBe(1)
+    expect(await ids(db.in(computing).by("team", 1))).toEqual([1])
+  })
+
   test("without the transform, an absent unique field is refused until db.upgrade", async () => {
     const [before, after] = [true, false].map((hasTransform) =>
       define("users", { unique: ["team"], value: schemaOf({ hasTransform, isOptional: true }, "default") })
@@ -210,6 +225,23 @@ test("a transform of the reference's own field is not mistaken for a default whe
   const users = db.in(define("users", { ...reference("team"), value }))
   expect([await outcome(users.put(2, { team: 1 })), await outcome(users.put(3, {}))]).toEqual(["ok", "missing-parent"])
   expect(await users.get(1)).toEqual({ added: 7 })
+})
+
+test("a transform makes no orphan in a field whose name looks like a path", async () => {
+  const plain = z.object({ "a.team": z.number().optional(), added: z.number().default(7) })
+  const db = program()
+  await db.in(define("users", { ...reference("a.team"), value: plain.omit({ added: true }) })).put(1, {})
+  const value = plain.transform((row) => ({ "a.team": 9, ...row }))
+  expect(await db.in(define("users", { ...reference("a.team"), value })).get(1)).toEqual({ added: 7 })
+})
+
+test("a read keeps the default of a suspended Effect schema, which release 0.12 accepts in a reference", async () => {
+  const value = S.toStandardSchemaV1(
+    S.Struct({ team: S.suspend(() => libraries.Effect.withDefault(S.Number, 1)), added: ofEffect.fields.added })
+  )
+  const db = program()
+  await db.in(define("users", reference("team"))).put(1, {})
+  expect(await db.in(define("users", { ...reference("team"), value })).get(1)).toEqual({ team: 1, added: 7 })
 })
 
 test("a reference is refused if the schema's defaults cannot be inspected", async () => {
