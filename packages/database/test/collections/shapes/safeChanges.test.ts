@@ -227,6 +227,14 @@ test("a transform of the reference's own field is not mistaken for a default whe
   expect(await users.get(1)).toEqual({ added: 7 })
 })
 
+test("a reference beside a transform gets its default of null", async () => {
+  const value = z.object({ team: z.number().nullable().default(null) }).transform((row) => row)
+  const db = program()
+  await db.in(define("users", reference("team"))).put(1, {})
+  expect(await db.in(define("users", { ...reference("team"), value })).get(1)).toEqual({ team: null })
+  expect(events).toEqual([])
+})
+
 test("a transform makes no orphan in a field whose name looks like a path", async () => {
   const plain = z.object({ "a.team": z.number().optional(), added: z.number().default(7) })
   const db = program()
