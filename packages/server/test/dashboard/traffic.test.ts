@@ -228,6 +228,29 @@ describe("traffic", () => {
     expect([header(), columns()]).toEqual([2, [401, 2, 2]])
   })
 
+  test("an expired rate does not return with a new leader, although no page has called takeExpired", () => {
+    const { beat, header } = start()
+    beat(10, 50)
+    beat(30, 95, { term: 7 })
+    expect(header()).toBe(0)
+  })
+
+  test("a single write is shown until a quiet interval has passed without one", () => {
+    const { beat, traffic } = start()
+    const rate = () => traffic.withRates(regionStatus(1, "", "")).writeKeysRate
+    beat(10, 1)
+    expect(rate()).toBe(0.1)
+    beat(20, 0)
+    expect(rate()).toBe(0)
+  })
+
+  test("the meters of many regions are dropped when their traffic has ended", () => {
+    const { beat, traffic } = start()
+    for (const second of [10, 20, 30])
+      for (let id = 2; id < 2 * idleMetersMax; id++) beat(second, second === 10 ? 5 : 0, { id, hasSameLeader: true })
+    expect(traffic.meters.size).toBeLessThanOrEqual(idleMetersMax)
+  })
+
   test("heartbeats in quick succession are measured together", () => {
     const { beat, header } = start()
     beat(0.25, 1_000)
