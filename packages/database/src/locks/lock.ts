@@ -52,14 +52,22 @@ export interface Lease {
   readonly signal: AbortSignal
 }
 
+/** Identifies a lease. The token alone does not, because it can start again at 1 after the record was deleted. */
+interface Holder {
+  readonly token: bigint
+  /** The start timestamp of the transaction that took the lock. Absent in a free lock, and before release 0.13. */
+  readonly taken?: bigint
+}
+
+const isSame = (a: Holder, b: Holder | undefined): boolean => a.token === b?.token && a.taken === b.taken
+
 /**
  * The stored record of a lock. It is kept when the lock is free, so that the token continues to grow.
  *
  * With `deleteOnRelease`, a token is at least the start timestamp of the transaction that takes the lock. That
  * transaction has begun after the previous record was deleted, because it would otherwise conflict with the deletion.
  */
-interface LockRecord {
-  readonly token: bigint
+interface LockRecord extends Holder {
   /** The end of the lease, in milliseconds since the epoch, or 0 if the lock is free. */
   readonly until: number
 }
@@ -107,24 +115,24 @@ export const withLock = async <A>(
     // once.
     if (position.isHeldHere()) throw notInTime(name, waitMs)
     const wait = { waitMs, giveUpMs, deleteOnRelease, signal: signal && aborting.signal }
-    const { endMs, token } = await acquire(store, key, name, ttlMs, wait, lifetime)
+    const { endMs, holder } = await acquire(store, key, name, ttlMs, wait, lifetime)
     position.hold()
     const done = new AbortController()
     const lost = new AbortController()
     lost.signal.addEventListener("abort", position.leave)
-    const renewing = renew(store, clock, key, token, ttlMs, endMs, done.signal, lost)
+    const renewing = renew(store, clock, key, holder, ttlMs, endMs, done.signal, lost)
     lost.signal.addEventListener("abort", () => aborting.abort(lost.signal.reason))
     abortWith(closing, aborting, AbortSignal.any([done.signal, closing]))
     try {
       // Check the signal again. It cannot stop a commit, so the lock may have been taken after the abort.
       if (signal?.aborted) throw cancelled(name, signal)
-      const result = await body({ token, signal: aborting.signal })
+      const result = await body({ token: holder.token, signal: aborting.signal })
       checkNotLazy(`lock ${name}: the function`, result)
       return result
     } finally {
       done.abort()
       await renewing
-      await release(store, key, token, deleteOnRelease)
+      await release(store, key, holder, deleteOnRelease)
     }
   } finally {
     signal?.removeEventListener("abort", onAbort)
@@ -153,7 +161,7 @@ interface Wait {
 }
 
 interface Acquired {
-  readonly token: bigint
+  readonly holder: Holder
   /** When the lease ends, by the clock of the database. */
   readonly endMs: number
 }
@@ -206,27 +214,27 @@ const acquire = async (
   signal?.addEventListener("abort", () => ended.abort(), { once: true })
   // The watch is started only after the lock was found to be held.
   let changes: ReturnType<typeof changesUnder> | undefined
-  // The token of a lease that this call has obtained, but whose reply arrived too late to use the lease.
-  let lateToken: bigint | undefined
+  // A lease that this call has obtained, but whose reply arrived too late to use the lease.
+  let late: Holder | undefined
   try {
     for (;;) {
       closing.throwIfAborted()
       let endMs = 0
       const found = await store.transaction(async (txn) => {
         endMs = clock.nowMs() + ttlMs
-        const timestamp = await txn.timestamp()
-        const nowMs = msOf(timestamp)
-        const { token, until } = recordOf(await txn.get(key))
-        if (until > nowMs && token !== lateToken) return { heldMs: until - nowMs }
-        const next = deleteOnRelease && timestamp > token ? timestamp : token + 1n
-        txn.put(key, encodeValue({ token: next, until: nowMs + ttlMs } satisfies LockRecord))
-        return { token: next }
+        const taken = await txn.timestamp()
+        const nowMs = msOf(taken)
+        const last = recordOf(await txn.get(key))
+        if (last.until > nowMs && !isSame(last, late)) return { heldMs: last.until - nowMs }
+        const holder = { token: deleteOnRelease && taken > last.token ? taken : last.token + 1n, taken }
+        txn.put(key, encodeValue({ ...holder, until: nowMs + ttlMs } satisfies LockRecord))
+        return { holder }
       }, signal && { signal })
       const leftMs = giveUpMs - clock.nowMs()
-      if (found.token !== undefined) {
-        if (hasTimeLeft(clock, ttlMs, endMs)) return { token: found.token, endMs }
-        if (lateToken !== undefined && leftMs <= 0) throw tooSlow(name, ttlMs)
-        lateToken = found.token
+      if (found.holder !== undefined) {
+        if (hasTimeLeft(clock, ttlMs, endMs)) return { holder: found.holder, endMs }
+        if (late !== undefined && leftMs <= 0) throw tooSlow(name, ttlMs)
+        late = found.holder
         continue
       }
       if (signal?.aborted) throw cancelled(name, signal)
@@ -236,41 +244,41 @@ const acquire = async (
     }
   } catch (error) {
     if (signal?.aborted !== true) throw error
-    if (lateToken !== undefined) await release(store, key, lateToken, deleteOnRelease)
+    if (late !== undefined) await release(store, key, late, deleteOnRelease)
     throw error instanceof KvError && error.reason === "closed" ? cancelled(name, signal) : error
   } finally {
     ended.abort()
   }
 }
 
-/** Changes the end of the lease, or deletes the record if `until` is undefined. Returns false if another process has the lock. */
+/** Replaces the record, or deletes it if `next` is undefined. Returns false if another process has taken the lock. */
 const change = (
   store: ByteStore,
   key: Uint8Array,
-  token: bigint,
-  until: ((nowMs: number) => number) | undefined,
+  holder: Holder,
+  next: ((nowMs: number) => LockRecord) | undefined,
   timeoutMs?: number
 ): Promise<boolean> =>
   store.transaction(
     async (txn) => {
       const nowMs = msOf(await txn.timestamp())
-      if (recordOf(await txn.get(key)).token !== token) return false
-      if (until === undefined) txn.delete(key)
-      else txn.put(key, encodeValue({ token, until: until(nowMs) } satisfies LockRecord))
+      if (!isSame(recordOf(await txn.get(key)), holder)) return false
+      if (next === undefined) txn.delete(key)
+      else txn.put(key, encodeValue(next(nowMs)))
       return true
     },
     timeoutMs === undefined ? {} : { timeoutMs }
   )
 
 /** Releases the lock. Errors are ignored, because the lease then expires by itself. */
-const release = (store: ByteStore, key: Uint8Array, token: bigint, deletes: boolean): Promise<boolean> =>
-  change(store, key, token, deletes ? undefined : () => 0).catch(() => false)
+const release = (store: ByteStore, key: Uint8Array, holder: Holder, deletes: boolean): Promise<boolean> =>
+  change(store, key, holder, deletes ? undefined : () => ({ token: holder.token, until: 0 })).catch(() => false)
 
 const renew = async (
   store: ByteStore,
   clock: Clock,
   key: Uint8Array,
-  token: bigint,
+  holder: Holder,
   ttlMs: number,
   firstEndMs: number,
   done: AbortSignal,
@@ -282,9 +290,11 @@ const renew = async (
     await lease.untilDue(done)
     if (done.aborted) return
     if (lease.isOverAfterPause()) break
-    // Renew even if the lease has ended, because the token shows whether another process has taken the lock meanwhile.
+    // Renew even if the lease has ended, because the record shows whether another process has taken the lock meanwhile.
     const timeoutMs = lease.begin()
-    attempt = change(store, key, token, (nowMs) => nowMs + ttlMs, timeoutMs).catch(() => undefined)
+    attempt = change(store, key, holder, (nowMs) => ({ ...holder, until: nowMs + ttlMs }), timeoutMs).catch(
+      () => undefined
+    )
     if (await lease.isOverdue(attempt, timeoutMs)) break
     const isRenewed = await attempt
     if (isRenewed === true) lease.renewed()

@@ -2,7 +2,8 @@
  * Deletes everything that a queue stores about one group.
  *
  * A message can move while the queue is searched, for example from running to dead, and so escape a search by state.
- * Each pass therefore reads all rows in one snapshot, and the call ends only after a pass that finds nothing.
+ * Each pass therefore reads all rows in one snapshot, and the call ends only after a pass that finds nothing. A pass
+ * follows a message that has moved since, because in a large queue a running job renews its lease during every pass.
  *
  * A running job loses its message, as if another consumer had finished it. Its outcome then stores no retry, dead
  * letter or kept id. The job keeps its slot, which limits `groupConcurrency` until the handler returns.
@@ -20,6 +21,8 @@ import {
   laneOf,
   lanesEnd,
   type Message,
+  messageId,
+  packKey,
   priorityMax,
   priorityStep,
   type QueueKey,
@@ -51,6 +54,12 @@ const [idKind] = queueKeys.paused()
 /** A "hashed" row names its group only by the hash in a lane. A "named" row is any other helper row. */
 type Kind = "message" | "schedule" | "named" | "hashed"
 
+interface Found {
+  readonly position: Uint8Array
+  /** Set for a message that is not dead, and can therefore move. */
+  readonly id?: string
+}
+
 const isMessageKey = ([kind]: QueueKey): boolean => kind === "waiting" || kind === "dead"
 
 const decoded = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
@@ -66,6 +75,15 @@ const messageIn = (bytes: Uint8Array): Message => {
   }
 }
 
+/** True if the remains of a message have this group. The message's value comes first, and can have a `group` too. */
+const namesGroup = (remains: Buffer, group: string): boolean => {
+  const lastAt = (...texts: Array<string>) => remains.lastIndexOf(Buffer.concat(texts.map((text) => encodeValue(text))))
+  const at = lastAt("group", group)
+  // `send` stores the group after `attempts`, and a schedule stores it before `attempts` and `occurrence`.
+  const isOwnField = at > lastAt("attempts") || at < lastAt("occurrence")
+  return at >= 0 && at === lastAt("group") && isOwnField
+}
+
 class GroupDeletion {
   /** The number of messages and dead letters whose deletion has committed. */
   count = 0
@@ -74,8 +92,6 @@ class GroupDeletion {
   private readonly group: string
   private readonly idPrefix: string | undefined
   private readonly hash: number
-  /** The field `group` as a stored message has it. It includes the length of the name, so no longer name matches. */
-  private readonly storedField: Uint8Array
 
   constructor(host: QueueHost, messages: Messages, group: string, idPrefix: string | undefined) {
     this.host = host
@@ -83,7 +99,6 @@ class GroupDeletion {
     this.group = group
     this.idPrefix = idPrefix
     this.hash = laneOf({ group, priority: priorityMax })
-    this.storedField = join(encodeValue("group"), encodeValue(group))
   }
 
   /** Deletes the group's rows that one snapshot has. Returns whether there were any. */
@@ -91,8 +106,8 @@ class GroupDeletion {
     const { host, messages } = this
     const began = await host.write((tx) => tx.timestamp())
     const scan = host.store.snapshot({ timestamp: began }).scan(tuplesWith(rowsOf(messages.name)))
-    const hashed: Array<Uint8Array> = []
-    let batch: Array<Uint8Array> = []
+    const hashed: Array<Found> = []
+    let batch: Array<Found> = []
     let batchBytes = 0
     let hasFound = false
     let isHashInUse = false
@@ -100,11 +115,12 @@ class GroupDeletion {
       const key = this.keyAt(position)
       const kind = this.kindOf(key, bytes, queueMsOf(began))
       if (key[0] === "waiting") isHashInUse ||= laneOf(messageIn(bytes)) % priorityStep === this.hash
-      if (kind === "hashed" && hashed.length < rowsAtOnce * rowsAtOnce) hashed.push(position)
+      if (kind === "hashed" && hashed.length < rowsAtOnce * rowsAtOnce) hashed.push({ position })
       if (kind === undefined || kind === "hashed") continue
       hasFound = true
       batchBytes += bytes.length
-      if (batch.push(position) < rowsAtOnce && batchBytes < pageBytesMax) continue
+      const found = { position, ...(key[0] === "waiting" && { id: messageId(key, messageIn(bytes)) }) }
+      if (batch.push(found) < rowsAtOnce && batchBytes < pageBytesMax) continue
       await this.remove(batch)
       batch = []
       batchBytes = 0
@@ -149,21 +165,34 @@ class GroupDeletion {
   private hasMessage(key: QueueKey, { group, id, isDamaged, value }: Message): boolean {
     if (!isDamaged) return group === this.group
     if (isInLane(key)) return this.hasLane(key[1])
-    return this.hasId(id) || Buffer.from(value as Uint8Array).includes(Buffer.from(this.storedField))
+    return this.hasId(id) || namesGroup(Buffer.from(value as Uint8Array), this.group)
   }
 
-  private async remove(positions: ReadonlyArray<Uint8Array>): Promise<void> {
+  private async remove(batch: ReadonlyArray<Found>): Promise<void> {
     const { host, messages } = this
     this.count += await host.write(async (tx) => {
       const [rows, txn] = [new QueueRows(tx, messages), innerTransaction(tx, { messages })]
-      const values = await txn.getMany(positions)
+      const values = await txn.getMany(batch.map(({ position }) => position))
       let count = 0
-      for (const [at, position] of positions.entries()) {
+      for (const [at, { position }] of batch.entries()) {
         const bytes = values[at]
         if (bytes !== undefined && (await this.removeRow(rows, txn, position, bytes))) count += 1
       }
+      for (const { id, position } of batch.filter((_, at) => values[at] === undefined)) {
+        if (id !== undefined && (await this.removeMoved(rows, txn, position, id))) count += 1
+      }
       return count
     })
+  }
+
+  /** Finds the message by its serial, or by its id if it has got a new serial in its lane. */
+  private async removeMoved(rows: QueueRows, txn: KvTransaction, before: Uint8Array, id: string): Promise<boolean> {
+    const claim = await rows.claims.get(...queueKeys.id(id))
+    const found = (await rows.find(serialOf(this.keyAt(before)))) ?? (claim && (await rows.find(claim.serial)))
+    if (found === undefined) return false
+    const position = join(rowsOf(this.messages.name), packKey(found[0]))
+    const bytes = await txn.get(position)
+    return bytes !== undefined && this.removeRow(rows, txn, position, bytes)
   }
 
   /** Checks the row again, because it may have changed since the pass began. Returns whether it was a message. */

@@ -45,3 +45,36 @@ test("a holder that has lost its lease does not delete the lock of a later holde
   done.resolve()
   await third
 })
+
+test.each(["renew", "release", "retake"])(
+  "a paused call does not %s a later lock with the same token",
+  async (step) => {
+    await using world = await virtualStore()
+    const [resumed, returned, done] = [1, 2, 3].map(() => Promise.withResolvers<void>())
+    let count = 0
+    const transaction = async (body, given) => {
+      if (++count === 2) await resumed.promise
+      const result = await world.store.transaction(body, given)
+      // A reply that comes after the end of the lease makes the call take the lock again.
+      if (count === 1 && step === "retake") await world.clock.pause(2_000)
+      return result
+    }
+    const tokens: Array<bigint> = []
+    const holding = (gate?) => (lease) => tokens.push(lease.token) && gate?.promise
+    const first = world
+      .process({}, { transaction })
+      .lock("a", { ttl: "1s", wait: "1h" }, holding(step === "renew" ? returned : undefined))
+    await world.clock.pause(5_000)
+    await world.process().lock("a", options, () => {})
+    const third = world.process().lock("a", { ttl: "1m" }, holding(done))
+    await world.clock.pause(100)
+    const stored = () => world.store.snapshot().scan().toArray()
+    const before = await stored()
+    resumed.resolve()
+    await world.clock.pause(100)
+    expect([tokens, await stored()]).toEqual([step === "retake" ? [1n] : [1n, 1n], before])
+    returned.resolve()
+    done.resolve()
+    await Promise.all([first, third])
+  }
+)

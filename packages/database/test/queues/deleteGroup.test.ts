@@ -10,6 +10,17 @@ const failAll = async (jobs) => {
   await pause(5_000)
   await consumer.stop()
 }
+const damageWaiting = async (db) => {
+  const keys = await db
+    .in(work.messages)
+    .list({ prefix: ["waiting"] })
+    .keys()
+  await world().store.transaction(async (txn) => {
+    for (const key of keys.map((key) => join(rowsOf("work"), packKey(key)))) {
+      txn.put(key, join(Uint8Array.of(0x1c), await txn.get(key)))
+    }
+  })
+}
 const valuesOf = async (list) => (await Array.fromAsync(list)).map(({ value }) => value)
 
 test("discardGroup deletes the dead letters of one group, and nothing else", async () => {
@@ -80,15 +91,7 @@ test.each([false, true])("a damaged message is found by its remains: as a dead l
     await jobs.send(group, { group })
     await jobs.send(group, { group, delay: "1s" })
   }
-  const keys = await db
-    .in(work.messages)
-    .list({ prefix: ["waiting"] })
-    .keys()
-  await world().store.transaction(async (txn) => {
-    for (const key of keys.map((key) => join(rowsOf("work"), packKey(key)))) {
-      txn.put(key, join(Uint8Array.of(0x1c), await txn.get(key)))
-    }
-  })
+  await damageWaiting(db)
   if (isDead) {
     await failAll(jobs)
     expect(events.splice(0).filter(({ type }) => type === "job-dead")).toHaveLength(4)
@@ -111,4 +114,55 @@ test("deleteGroup refuses a missing name, and gives up on a group that still has
   }
   const deleting = world().process({}, { transaction }).in(work).deleteGroup("a")
   await expect(deleting).rejects.toThrow("keeps getting new messages")
+})
+
+test.each(["renews its lease", "postpones itself"])("a job that %s during each slow pass is deleted", async (how) => {
+  const { jobs } = start()
+  await jobs.send("a", { group: "a" })
+  await jobs.send("b", { group: "b", delay: "1d" })
+  const gate = Promise.withResolvers<void>()
+  const consumer = jobs.consume((job) => (how === "renews its lease" ? gate.promise : job.postpone("1s")))
+  await pause(100)
+  // The pause stands for the scan of a large queue.
+  const transaction = (body, options) => pause(11_000).then(() => world().store.transaction(body, options))
+  expect(await world().process({}, { transaction }).in(work).deleteGroup("a")).toBe(1)
+  gate.resolve()
+  await consumer.stop()
+  expect([await jobs.counts(), await jobs.deleteGroup("b"), await rows()]).toEqual([{ ...none, delayed: 1 }, 1, []])
+})
+
+test("a group with the same hash keeps its messages, and the row that holds it back", async () => {
+  const { jobs } = start()
+  const [doomed, twin] = ["17e823e133c", "447d54643ee"]
+  for (const value of ["first", "second"]) await jobs.send(value, { group: twin })
+  await jobs.send("doomed", { group: doomed })
+  const seen: Array<string> = []
+  const handle = ({ attempt, value }) => {
+    seen.push(value)
+    if (value === "first" && attempt === 1) throw new Error("no")
+  }
+  const consumer = jobs.consume(handle, { keepOrder: true, retry: "1m" })
+  await pause(1_000)
+  expect(await jobs.deleteGroup(doomed)).toBe(1)
+  await pause(120_000)
+  await consumer.stop()
+  expect(seen).toEqual(["first", "first", "second"])
+})
+
+test("a damaged message is not deleted because its value names the group", async () => {
+  const { db, jobs } = start()
+  const value = { group: "a" } as never
+  for (const options of [{ group: "b" }, {}]) await jobs.send(value, { ...options, delay: "1d" })
+  await damageWaiting(db)
+  expect([await jobs.deleteGroup("a"), await jobs.deleteGroup("b")]).toEqual([0, 1])
+})
+
+test("the damaged dead letter of a schedule is found by its remains", async () => {
+  const { db, jobs } = start()
+  await jobs.repeat("report", { group: "a" } as never, { cron: "1 0 * * *", group: "b" })
+  await pause(90_000)
+  await damageWaiting(db)
+  await failAll(jobs)
+  expect(events.splice(0).filter(({ type }) => type === "job-dead")).toHaveLength(1)
+  expect([await jobs.deleteGroup("a"), await jobs.deleteGroup("b"), await rows()]).toEqual([0, 1, []])
 })
