@@ -41,7 +41,7 @@ import { errorIn } from "../errors/errors.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
 import type { DeleteGroupOptions } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
-import { QueueRows, without } from "./QueueRows.ts"
+import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import { checkName, innerTransaction, type Messages } from "./queue.ts"
 
 /** The most rows that one transaction deletes. */
@@ -172,49 +172,55 @@ class GroupDeletion {
     const { host, messages } = this
     this.count += await host.write(async (tx) => {
       const [rows, txn] = [new QueueRows(tx, messages), innerTransaction(tx, { messages })]
-      const values = await txn.getMany(batch.map(({ position }) => position))
-      let count = 0
-      for (const [at, { position }] of batch.entries()) {
-        const bytes = values[at]
-        if (bytes !== undefined && (await this.removeRow(rows, txn, position, bytes))) count += 1
-      }
+      const positions = batch.map(({ position }) => position)
+      const values = await txn.getMany(positions)
+      let count = await this.removeRows(rows, txn, positions, values)
       for (const { id, position } of batch.filter((_, at) => values[at] === undefined)) {
-        if (id !== undefined && (await this.removeMoved(rows, txn, position, id))) count += 1
+        const moved = id === undefined ? [] : await this.follow(rows, position, id)
+        if (moved.length > 0) count += await this.removeRows(rows, txn, moved, await txn.getMany(moved))
       }
       return count
     })
   }
 
-  /** Finds the message by its serial, or by its id if it has got a new serial in its lane. */
-  private async removeMoved(rows: QueueRows, txn: KvTransaction, before: Uint8Array, id: string): Promise<boolean> {
+  /** Returns the new position of a message, if it has one. Only the id finds a message that has joined its lane. */
+  private async follow(rows: QueueRows, before: Uint8Array, id: string): Promise<Array<Uint8Array>> {
     const claim = await rows.claims.get(...queueKeys.id(id))
     const found = (await rows.find(serialOf(this.keyAt(before)))) ?? (claim && (await rows.find(claim.serial)))
-    if (found === undefined) return false
-    const position = join(rowsOf(this.messages.name), packKey(found[0]))
-    const bytes = await txn.get(position)
-    return bytes !== undefined && this.removeRow(rows, txn, position, bytes)
+    return found === undefined ? [] : [join(rowsOf(this.messages.name), packKey(found[0]))]
   }
 
-  /** Checks the row again, because it may have changed since the pass began. Returns whether it was a message. */
-  private async removeRow(rows: QueueRows, txn: KvTransaction, position: Uint8Array, bytes: Uint8Array) {
-    const key = this.keyAt(position)
-    const kind = this.kindOf(key, bytes, await rows.nowMs())
-    if (kind === undefined) return false
-    // Bypass the table, which cannot read a damaged row.
-    txn.delete(position)
-    if (kind === "schedule") {
-      const { nextMs, serial } = decoded(bytes) as Schedule
-      await rows.names.delete(...queueKeys.timer(nextMs, serial))
+  /** Checks each row again, because it may have changed since the pass began. Returns the number of messages. */
+  private async removeRows(
+    rows: QueueRows,
+    txn: KvTransaction,
+    positions: ReadonlyArray<Uint8Array>,
+    values: ReadonlyArray<Uint8Array | undefined>
+  ): Promise<number> {
+    const nowMs = await rows.nowMs()
+    const removed: Array<Stored> = []
+    const helpers: Array<QueueKey> = []
+    for (const [at, position] of positions.entries()) {
+      const [key, bytes] = [this.keyAt(position), values[at]]
+      const kind = bytes && this.kindOf(key, bytes, nowMs)
+      if (bytes === undefined || kind === undefined) continue
+      // Bypass the table, which cannot read a damaged row.
+      txn.delete(position)
+      if (kind === "schedule") {
+        const { nextMs, serial } = decoded(bytes) as Schedule
+        helpers.push(queueKeys.timer(nextMs, serial))
+      }
+      if (kind !== "message") continue
+      const serial = serialOf(key)
+      // Leave out the lease, so that `forget` does not free the slot.
+      const message = without(messageIn(bytes), "lease")
+      const id = message.id ?? (message.isDamaged && (await rows.locators.get(...queueKeys.locator(serial)))?.id)
+      helpers.push(id && key[0] === "dead" ? queueKeys.deadId(id, serial) : queueKeys.givenDate(key[1], serial))
+      removed.push([key, { ...message, group: this.group, ...(id && { id }) }])
     }
-    if (kind !== "message") return false
-    const serial = serialOf(key)
-    // Leave out the lease, so that `forget` does not free the slot.
-    const message = without(messageIn(bytes), "lease")
-    const id = message.id ?? (await rows.locators.get(...queueKeys.locator(serial)))?.id
-    if (id !== undefined && key[0] === "dead") await rows.deadIds.delete(...queueKeys.deadId(id, serial))
-    await rows.dates.delete(...queueKeys.givenDate(key[1], serial))
-    await rows.forget([[key, { ...message, group: this.group, ...(id !== undefined && { id }) }]], "dropped")
-    return true
+    await rows.messages.deleteMany(helpers)
+    await rows.forget(removed, "dropped")
+    return removed.length
   }
 }
 
