@@ -50,7 +50,7 @@ test.each(["returns", "throws", "postpones", "calls done"])("a running job that 
   }
   const consumer = jobs.consume(handle, { attempts: 1, groupConcurrency: 1 })
   await pause(15_000)
-  expect(await start().jobs.deleteGroup("a")).toBe(1)
+  expect([await start().jobs.deleteGroup("a"), await rows()]).toEqual([1, ["slot:a"]])
   await pause(60_000)
   expect(await rows()).toEqual(["slot:a"])
   gate.resolve()
@@ -165,4 +165,19 @@ test("the damaged dead letter of a schedule is found by its remains", async () =
   await failAll(jobs)
   expect(events.splice(0).filter(({ type }) => type === "job-dead")).toHaveLength(1)
   expect([await jobs.deleteGroup("a"), await jobs.deleteGroup("b"), await rows()]).toEqual([0, 1, []])
+})
+
+test("a kept id that another group sends after the scan stays in use", async () => {
+  const { jobs } = start()
+  await jobs.send("a", { group: "a", id: "a/1", keepId: "1s" })
+  const consumer = jobs.consume(() => {})
+  await pause(2_000)
+  await consumer.stop()
+  let count = 0
+  const transaction = async (body, options) => {
+    if (++count === 2) await jobs.send("b", { group: "b", id: "a/1" })
+    return world().store.transaction(body, options)
+  }
+  expect(await world().process({}, { transaction }).in(work).deleteGroup("a", { idPrefix: "a/" })).toBe(0)
+  expect([await jobs.cancel("a/1"), await rows()]).toEqual([true, []])
 })
