@@ -167,7 +167,7 @@ export const inJobs: MutantsByName = {
     what: "a holder renews or frees a lock that another process has taken",
     workload: "locks",
     in: "change",
-    from: "if (recordOf(await txn.get(key)).token !== token) return false"
+    from: "if (!isSame(recordOf(await txn.get(key)), holder)) return false"
   },
   "lock-lost-silently": {
     what: "the signal of a lease is not aborted when the lease is lost",
