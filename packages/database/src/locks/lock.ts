@@ -55,7 +55,7 @@ export interface Lease {
 /** Identifies a lease. The token alone does not, because it can start again at 1 after the record was deleted. */
 interface Holder {
   readonly token: bigint
-  /** The start timestamp of the transaction that took the lock. Absent in a free lock, and before release 0.13. */
+  /** The start timestamp of the transaction that took the lock. Absent if it is free or permanent, and before 0.13. */
   readonly taken?: bigint
 }
 
@@ -78,7 +78,7 @@ export const recordOf = (bytes: Uint8Array | undefined): LockRecord =>
 
 /**
  * Runs `body` while holding the lock. Returns the result of `body`, even if the lease was lost meanwhile. `name` is
- * used in error messages.
+ * used in error messages. `isPermanent` says that no caller can delete this key, so the token identifies the lease.
  */
 export const withLock = async <A>(
   store: ByteStore,
@@ -86,7 +86,8 @@ export const withLock = async <A>(
   name: string,
   options: LockOptions,
   lifetime: Lifetime,
-  body: (lease: Lease) => A | Promise<A>
+  body: (lease: Lease) => A | Promise<A>,
+  { isPermanent = false } = {}
 ): Promise<A> => {
   checkOptions("lock", options, ["ttl", "wait", "signal", "deleteOnRelease"])
   const { deleteOnRelease = false, signal } = options
@@ -114,7 +115,7 @@ export const withLock = async <A>(
     // holder's lease may have ended only because it has blocked the event loop, and both functions would then run at
     // once.
     if (position.isHeldHere()) throw notInTime(name, waitMs)
-    const wait = { waitMs, giveUpMs, deleteOnRelease, signal: signal && aborting.signal }
+    const wait = { waitMs, giveUpMs, deleteOnRelease, isPermanent, signal: signal && aborting.signal }
     const { endMs, holder } = await acquire(store, key, name, ttlMs, wait, lifetime)
     position.hold()
     const done = new AbortController()
@@ -155,6 +156,7 @@ const tooSlow = (name: string, ttlMs: number): Error =>
 
 interface Wait {
   readonly deleteOnRelease: boolean
+  readonly isPermanent: boolean
   readonly giveUpMs: number
   readonly waitMs: number
   readonly signal: AbortSignal | undefined
@@ -207,7 +209,7 @@ const acquire = async (
   key: Uint8Array,
   name: string,
   ttlMs: number,
-  { deleteOnRelease, giveUpMs, signal, waitMs }: Wait,
+  { deleteOnRelease, giveUpMs, isPermanent, signal, waitMs }: Wait,
   { clock, signal: closing }: Lifetime
 ): Promise<Acquired> => {
   const ended = new AbortController()
@@ -226,7 +228,8 @@ const acquire = async (
         const nowMs = msOf(taken)
         const last = recordOf(await txn.get(key))
         if (last.until > nowMs && !isSame(last, late)) return { heldMs: last.until - nowMs }
-        const holder = { token: deleteOnRelease && taken > last.token ? taken : last.token + 1n, taken }
+        const token = deleteOnRelease && taken > last.token ? taken : last.token + 1n
+        const holder: Holder = isPermanent ? { token } : { token, taken }
         txn.put(key, encodeValue({ ...holder, until: nowMs + ttlMs } satisfies LockRecord))
         return { holder }
       }, signal && { signal })

@@ -178,8 +178,14 @@ export class Indexer {
     // The database can have been closed while the caller's code was loading.
     background.signal.throwIfAborted()
     await refuseWhileRestoring(work.store, collection)
-    return withLock(work.store, key, name, { ttl: "10s", wait: "7d" }, background, ({ signal, token }) =>
-      body({ ...work, store: fenced(work.store, key, name, token), signal })
+    return withLock(
+      work.store,
+      key,
+      name,
+      { ttl: "10s", wait: "7d" },
+      background,
+      ({ signal, token }) => body({ ...work, store: fenced(work.store, key, name, token), signal }),
+      { isPermanent: true }
     )
   }
 
