@@ -43,10 +43,12 @@ export class Feed {
   }
 }
 
-export const reset = { event: "reset", id: expect.stringMatching(/^\d+$/), data: {} }
+const anyId = expect.stringMatching(/^[^/]+\/\d+$/)
+
+export const reset = { event: "reset", id: anyId, data: {} }
 
 export const changeOf = (email: string, name: string) => ({
   event: "message",
-  id: expect.stringMatching(/^\d+$/),
+  id: anyId,
   data: { email, user: { name } }
 })

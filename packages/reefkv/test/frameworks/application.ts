@@ -67,6 +67,8 @@ const livesThroughRestart = async (workshop: Workshop, command: Command, expecta
   await awaitCondition("both mails are being sent", () => mail.received[1])
   first.process.signal("SIGTERM")
   expect(await feed.next()).toBeUndefined()
+  // A process manager can signal both the server and a parent that forwards signals.
+  first.process.signal("SIGTERM")
   if (expectations.closesPort !== false) {
     await awaitCondition("the server has closed its port", async () => ((await accepts(first)) ? undefined : true))
   }

@@ -26,6 +26,7 @@ export const edited = (text: string, old: string | RegExp, replacement: string):
 export const sharedFiles: Files = {
   ...chapterFiles("The database"),
   ...chapterFiles("Requests and a live feed"),
+  ...chapterFiles("The feed in a browser"),
   "auth.ts": 'export const tenantOf = async (request: Request) => request.headers.get("x-tenant") ?? "acme"',
   "mail.ts":
     'export const sendMail = (email: string) => fetch(process.env.MAIL_URL ?? "", { method: "POST", body: email })'

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { queue, unchecked } from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { changeOf, Feed, reset } from "./Feed.ts"
@@ -22,12 +23,15 @@ const packages = {
 const evaluate = async () => {
   const folder = mkdtempSync(join(root, "modules-"))
   const mail = "export const sent = []\nexport const sendMail = async (email) => void sent.push(email)"
-  for (const [name, text] of Object.entries({ ...sharedFiles, "mail.ts": mail })) {
+  const auth =
+    "export const session = { tenantOf: () => 'acme' }\nexport const tenantOf = async () => session.tenantOf()"
+  for (const [name, text] of Object.entries({ ...sharedFiles, "auth.ts": auth, "mail.ts": mail })) {
     const linked = text.replace(/(?<=from )"([\w/]+)"/g, (_, name) => JSON.stringify(packages[name]))
     writeFileSync(join(folder, name), linked)
   }
   const load = (name: string) => import(join(folder, name))
-  return { ...(await load("database.ts")), ...(await load("handlers.ts")), ...(await load("mail.ts")) }
+  const modules = await Promise.all(["database.ts", "handlers.ts", "listen.ts", "auth.ts", "mail.ts"].map(load))
+  return Object.assign({}, ...modules)
 }
 
 let app: Awaited<ReturnType<typeof evaluate>>
@@ -114,11 +118,128 @@ test("a feed has only its tenant's changes, and resumes after the last id", asyn
   expect(await (await listen(start.id)).next()).toEqual(ada)
 })
 
-test.each(["", "junk", "-1", "1.5", "9".repeat(19), "9".repeat(40)])("the id '%s' resets a feed", async (id) => {
+const invalidIds = ["", "junk", "1", ...["", "-1", "1.5", "9".repeat(19), "9".repeat(40)].map((text) => `acme/${text}`)]
+
+test.each(invalidIds)("the id '%s' resets a feed", async (id) => {
   const feed = await listen(id)
   expect(await feed.next()).toEqual(reset)
   await app.signUp("acme", "ada@x.org", "Ada")
   expect(await feed.next()).toEqual(changeOf("ada@x.org", "Ada"))
+})
+
+test.each(["Acme", "acme/1", "東\n"])(
+  "the tenant %j resumes after its own id, but not after another's",
+  async (tenant) => {
+    const { id: foreign } = await (await listen()).next()
+    app.session.tenantOf = () => tenant
+    await app.signUp(tenant, "ada@x.org", "Ada")
+    const own = await (await listen(foreign)).next()
+    expect(own).toEqual(reset)
+    await app.signUp(tenant, "bob@x.org", "Bob")
+    expect(await (await listen(own.id)).next()).toEqual(changeOf("bob@x.org", "Bob"))
+  }
+)
+
+test.each(["revoked", "moved"])("a feed checks its session every 15 seconds, and ends if it was %s", async (fate) => {
+  const feed = await listen()
+  await feed.next()
+  const tenantOf = spyOn(app.session, "tenantOf")
+  for (const [round, checks] of [1, 1, 2].entries()) {
+    await app.signUp("acme", `${round}@x.org`, "Ada")
+    expect(await feed.next()).toEqual(changeOf(`${round}@x.org`, "Ada"))
+    expect(tenantOf).toHaveBeenCalledTimes(checks)
+    await pause(8_000)
+  }
+  const revoked = new Error("no session")
+  app.session.tenantOf = () => (fate === "moved" ? "other" : Promise.reject(revoked))
+  await pause(8_000)
+  await app.signUp("acme", "eve@x.org", "Eve")
+  expect(await feed.next()).toBeUndefined()
+  expect(errors.splice(0)).toEqual(fate === "moved" ? [] : [revoked])
+})
+
+test("an idle feed sends comments, and has a timer only while its client waits", async () => {
+  const timers = new Set<() => void>()
+  using set = spyOn(globalThis, "setInterval").mockImplementation((ring) => timers.add(ring) && ring)
+  using _ = spyOn(globalThis, "clearInterval").mockImplementation((ring) => timers.delete(ring))
+  const reader = (await respond()).body.getReader()
+  const read = async () => new TextDecoder().decode((await reader.read()).value)
+  await read()
+  expect(await read()).toStartWith("event: reset")
+  expect(timers.size).toBe(0)
+
+  const comment = read()
+  await pause(100)
+  const [ring] = timers
+  expect(set).toHaveBeenLastCalledWith(ring, 15_000)
+  ring()
+  expect(await comment).toBe(":\n\n")
+  await reader.cancel()
+  expect(ring).not.toThrow()
+  await pause(100)
+  expect(timers.size).toBe(0)
+})
+
+test("a feed that is requested while the server stops ends at once", async () => {
+  const { id } = await (await listen()).next()
+  globalThis.app.stopping.abort()
+  expect(await (await listen(id)).next()).toBeUndefined()
+  const fresh = await listen()
+  expect([await fresh.next(), await fresh.next()]).toEqual([reset, undefined])
+})
+
+test("`listen` replaces an EventSource only if it has given up, and not after its end", () => {
+  const sources: Array<FakeSource> = []
+  class FakeSource extends EventTarget {
+    readonly CLOSED = 2
+    readyState = 0
+    constructor() {
+      super()
+      sources.push(this)
+    }
+    close() {
+      this.readyState = this.CLOSED
+    }
+  }
+  const timers = new Set<() => void>()
+  using _set = spyOn(globalThis, "setTimeout").mockImplementation((ring) => timers.add(ring) && ring)
+  using _clear = spyOn(globalThis, "clearTimeout").mockImplementation((ring) => timers.delete(ring))
+  const { EventSource } = globalThis
+  globalThis.EventSource = FakeSource
+  try {
+    const seen: Array<unknown> = []
+    const end = app.listen(
+      () => seen.push("reset"),
+      (change) => seen.push(change)
+    )
+    sources[0].onerror()
+    expect(timers.size).toBe(0)
+    sources[0].close()
+    sources[0].onerror()
+    for (const ring of timers) ring()
+    timers.clear()
+    sources[1].dispatchEvent(new Event("reset"))
+    sources[1].onmessage({ data: '{"user":null}' })
+    expect(seen).toEqual(["reset", { user: null }])
+    end()
+    expect(sources.map(({ readyState }) => readyState)).toEqual([2, 2])
+
+    const endWhileWaiting = app.listen(() => seen.push("late"))
+    sources[2].close()
+    sources[2].onerror()
+    endWhileWaiting()
+    expect(timers.size).toBe(0)
+  } finally {
+    globalThis.EventSource = EventSource
+  }
+})
+
+test("a tenant's messages are in its group, so that they can be deleted with it", async () => {
+  for (const tenant of ["acme", "other"]) await app.signUp(tenant, `ada@${tenant}.org`, "Ada")
+  await (await app.database()).in(queue("welcomes", { value: unchecked() })).deleteGroup("acme")
+  await app.start()
+  await pause(2_000)
+  expect(app.sent).toEqual(["ada@other.org"])
 })
 
 test("an id that is too old resets a feed", async () => {
