@@ -8,5 +8,6 @@ export const commits: ReadonlyMap<string, string> = new Map([
   ["0.9", "7d13fa79"],
   ["0.10", "fcf6233d"],
   ["0.11", "8ea99af8"],
-  ["0.12", "644d2310"]
+  ["0.12", "644d2310"],
+  ["0.13", "7633188e"]
 ])
