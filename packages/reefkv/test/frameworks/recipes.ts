@@ -6,14 +6,13 @@ import { expect } from "bun:test"
 import { readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
-import { commits } from "../../../../scripts/released/releases.ts"
 import { run } from "../installable.ts"
 import { accepts, allParts, ask, expectClosed, makeMailServer, newDirectory, partsOf, probeRoute } from "./checks.ts"
 import { filesIn } from "./guide.ts"
 import { call, type Files, type Server, type Workshop } from "./Workshop.ts"
 
 export const filesOf = (chapter: string): Files =>
-  filesIn(run(["git", "show", `${commits.get("0.12")}:docs/guide/frameworks.md`], import.meta.dir), chapter)
+  filesIn(run(["git", "show", "644d2310:docs/guide/frameworks.md"], import.meta.dir), chapter)
 
 /** The files of a chapter, the shared module at `database`, and beside it `mail.ts` and `probe.js`. */
 const recipe = (chapter: string, database: string): Files => ({

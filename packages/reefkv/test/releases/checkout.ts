@@ -5,6 +5,9 @@ import { join } from "node:path"
 const root = join(import.meta.dir, "../../../..")
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "reefkv-releases")
 
+/** The release whose manual must keep working, and the only one that must run beside today's source. */
+export const previousRelease = { version: "0.13", commit: "7633188e" } as const
+
 /** False in a copy of the sources without their history. */
 export const hasCommit = (commit: string): boolean =>
   Bun.which("git") !== null && Bun.spawnSync(["git", "cat-file", "-e", `${commit}^{commit}`], { cwd: root }).success

@@ -6,7 +6,6 @@ import { join } from "node:path"
 import { tuplesWith } from "@reefkv/format"
 import { allIndexesOf, packKey, rowsOf } from "@reefkv/format/internal"
 import { z } from "zod"
-import { commits } from "../../../../scripts/released/releases.ts"
 import { readShape } from "../../../database/src/collections/shapes/storedShape.ts"
 import { collection, type Database, open, unchecked } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
@@ -37,7 +36,19 @@ const sourceFiles = [
   "database/src/collections/definitions/Collection.ts"
 ]
 
-for (const [version, commit] of [["0.2", "646aee5a"], ["0.3", "4f46eaab"], ...commits]) {
+for (const [version, commit] of [
+  ["0.2", "646aee5a"],
+  ["0.3", "4f46eaab"],
+  ["0.4", "8d504068"],
+  ["0.5", "8e2259ae"],
+  ["0.6", "384ad4f6"],
+  ["0.7", "ba76eb20"],
+  ["0.8", "906a403c"],
+  ["0.9", "7d13fa79"],
+  ["0.10", "fcf6233d"],
+  ["0.11", "8ea99af8"],
+  ["0.12", "644d2310"]
+]) {
   const minor = Number(version.slice(2))
   if (minor > 12) continue
   describe.skipIf(!hasCommit(commit))(`a program of ${version}`, () => {

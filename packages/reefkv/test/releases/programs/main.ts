@@ -8,7 +8,6 @@
  *
  *     --seed N        the number of the first program (default 1, or REEFKV_SEED)
  *     --sample        runs only a few programs of each kind and library, as CI does
- *     --previous X    a release such as 0.7, instead of the newest in scripts/released/releases.ts
  *     --ways          compares today's code with itself: in memory, in a process that shares a directory, and on a node
  *     --list          prints the names, and runs nothing
  *     --trace         prints each call with its outcome
@@ -18,11 +17,10 @@
 import { relative, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { inPart } from "../../../../../scripts/hunt/part.ts"
-import { commits } from "../../../../../scripts/released/releases.ts"
 import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
 import { root } from "../../../../../scripts/tiers.ts"
-import { parseOrExit, refuse } from "../../sweepArguments.ts"
-import { checkoutOf } from "../checkout.ts"
+import { parseOrExit } from "../../sweepArguments.ts"
+import { checkoutOf, previousRelease } from "../checkout.ts"
 import { accepted } from "./accepted.ts"
 import { baseCases, completeCases, parseCase, sampledCases, sampledWayCases, wayCases } from "./cases.ts"
 import { compare } from "./compare.ts"
@@ -36,7 +34,6 @@ const { positionals: names, values: flags } = parseOrExit(import.meta.path, () =
   parseArgs({
     allowPositionals: true,
     options: {
-      previous: { type: "string", default: [...commits.keys()].at(-1) },
       list: { type: "boolean" },
       sample: { type: "boolean" },
       seed: { type: "string" },
@@ -45,10 +42,8 @@ const { positionals: names, values: flags } = parseOrExit(import.meta.path, () =
     }
   })
 )
-if (!commits.has(flags.previous))
-  refuse(`there is no release ${flags.previous}, only ${[...commits.keys()].join(", ")}`)
 const checkout = process.env["TEST_CHECKOUT"]
-const listed = accepted[flags.previous] ?? []
+const listed = accepted[previousRelease.version] ?? []
 
 const chooseCases = (): Array<string> => {
   const [sampled, complete] = flags.ways ? [sampledWayCases, wayCases] : [sampledCases, completeCases]
@@ -73,8 +68,8 @@ const printTrace = ({ steps }: Trace): void => {
   }
 }
 
-const mode = flags.ways ? "--ways" : `--previous ${flags.previous}`
-const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)} ${mode}`
+const mode = flags.ways ? " --ways" : ""
+const command = `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun ${relative(root, import.meta.path)}${mode}`
 const cases = parseOrExit(import.meta.path, chooseCases)
 if (flags.list) {
   await Bun.write(Bun.stdout, `${cases.join("\n")}\n`)
@@ -82,7 +77,7 @@ if (flags.list) {
 }
 let failed = 0
 const { problems, totals } = await (flags.ways ? compareWays : compare)({
-  previous: flags.ways ? undefined : await checkoutOf(commits.get(flags.previous)),
+  previous: flags.ways ? undefined : await checkoutOf(previousRelease.commit),
   today: resolve(checkout ?? root),
   cases,
   accepted: listed,
@@ -98,7 +93,7 @@ const { problems, totals } = await (flags.ways ? compareWays : compare)({
 })
 for (const problem of problems) console.log(`\n${problem}\n  repeat: ${command} --sample`)
 console.log(
-  `\n${failed} of ${cases.length} programs failed ${flags.ways ? "in three ways" : `beside ${flags.previous}`}. Compared ${totals.steps} steps with ${totals.calls} calls, ` +
+  `\n${failed} of ${cases.length} programs failed ${flags.ways ? "in three ways" : `beside ${previousRelease.version}`}. Compared ${totals.steps} steps with ${totals.calls} calls, ` +
     `of which ${totals.refused} were refused. Accepted ${totals.accepted} differences. CPU time: ${Math.round(totals.cpuMs / 1000)} s.`
 )
 process.exit(failed + problems.length === 0 ? 0 : 1)

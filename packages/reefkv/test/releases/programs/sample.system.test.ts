@@ -1,19 +1,17 @@
-/** A seeded sample of the random programs beside 0.8, 0.9 and the previous release. main.ts runs them all. */
+/** A seeded sample of the random programs beside the previous release. main.ts runs them all. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { commits } from "../../../../../scripts/released/releases.ts"
 import { seedOr } from "../../../../../scripts/testSeed.ts"
-import { hasCommit } from "../checkout.ts"
+import { hasCommit, previousRelease } from "../checkout.ts"
 import { differencesOf } from "./differences.ts"
 
 const timeoutMs = 900_000
-const releases = ["0.8", "0.9", [...commits.keys()].at(-1)]
 
-test.skipIf(!releases.every((release) => hasCommit(commits.get(release)))).each(releases)(
-  "random programs behave as on %s",
-  async (release) => {
+test.skipIf(!hasCommit(previousRelease.commit))(
+  `random programs behave as on ${previousRelease.version}`,
+  async () => {
     const command = [process.execPath, join(import.meta.dir, "main.ts"), "--sample", "--seed", `${seedOr(1)}`]
-    const child = Bun.spawn([...command, "--previous", release], { stdout: "pipe", stderr: "inherit" })
+    const child = Bun.spawn(command, { stdout: "pipe", stderr: "inherit" })
     const [output, code] = await Promise.all([child.stdout.text(), child.exited])
     expect(output.trim()).toMatch(/^0 of \d+ programs failed/)
     expect(code).toBe(0)
