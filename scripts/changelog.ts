@@ -38,3 +38,15 @@ const versionAfter = ([major = 0, minor = 0, patch = 0]: ReadonlyArray<number>, 
 /** The changelog after the release. `date` is like `2026-12-22`. */
 export const withRelease = (changelog: string, version: string, date: string): string =>
   changelog.replace(heading, `## Unreleased\n\n## ${version} (${date})\n`)
+
+/** The breaking changes that the changelog lists above the release `version`, such as `0.13`, each as one line. */
+export const breaksSince = (changelog: string, version: string): ReadonlyArray<string> => {
+  const end = changelog.indexOf(`\n## ${version}.`)
+  if (end < 0) throw new Error(`CHANGELOG.md has no heading for the release ${version}`)
+  return (
+    changelog
+      .slice(0, end)
+      .replace(/\n +/g, " ")
+      .match(/^- Breaking: .*/gm) ?? []
+  )
+}

@@ -3,11 +3,12 @@ import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
+import { breaksSince } from "./changelog.ts"
 import { apiPage } from "./reference/apiPage.ts"
 import { entriesOf } from "./reference/declarations.ts"
 import { table } from "./reference/markdown.ts"
 import { metricsIn } from "./reference/metrics.ts"
-import { compare, exportNames } from "./reference/publicNames.ts"
+import { exportNames, unannounced } from "./reference/publicNames.ts"
 import { routesIn } from "./reference/routes.ts"
 import { Source } from "./reference/Source.ts"
 
@@ -36,8 +37,31 @@ const files = {
     export const start = async (path: string): Promise<Db> => secretBody(path)`
 }
 
-test("a recorded name that is gone is reported and stays in the list; a new one is added", () => {
-  expect(compare("b\nc\n", ["c", "a", "a"])).toEqual({ missing: ["b"], added: ["a"], text: "a\nb\nc\n" })
+const changelogWith = (line) =>
+  `## Unreleased (0.3.0)\n\n${line}\n\n## 0.2.0 (2026-01-01)\n\n- Breaking: \`close\` is gone.\n`
+const goneWith = (line, released, present) => unannounced(released, present, breaksSince(changelogWith(line), "0.2"))
+
+test.each([
+  ["reefkv Db#close", "`db.close()`", "`closeAll`, `disclose`, `close-all`, `--close` and close"],
+  ["reefkv Event#type=job-dead", '`type: "job-dead"`', "`job-dead-again` and `type`"],
+  ["reefkv ctl rows --index", "`ctl rows --index`", "`--index-name`, `index` and `rows`"],
+  ["store log.format", "`log.format`", "`log.formats` and `logXformat`"],
+  ["scheduler GET /pd/config", "`GET /pd/config`", "`/pd/config/schedule`"],
+  ["/pdpb.PD/GetStore", "`GetStore`", "`GetStores`"],
+  ["store reefkv_keys", "`reefkv_keys`", "`reefkv_keys_total`"]
+])("%s may go only if a break since the release names it", (name, named, others) => {
+  const present = ["reefkv Db", "reefkv Event#type", "reefkv ctl rows", "reefkv added"]
+  expect(goneWith("", [name], [...present, name])).toEqual([])
+  expect(goneWith("", [name], present)).toEqual([name])
+  expect(goneWith(`- Breaking: ${named} is gone.`, [name], present)).toEqual([])
+  expect(goneWith(`- Breaking: ${others} are gone.`, [name], present)).toEqual([name])
+  expect(goneWith(`- Fixed: ${named} is gone.`, [name], present)).toEqual([name])
+})
+
+test("the name of a type stands for its members only if the type itself is gone", () => {
+  const released = ["reefkv Db", "reefkv Db#close"]
+  expect(goneWith("- Breaking: `Db` is gone.", released, ["reefkv open"])).toEqual([])
+  expect(goneWith("- Breaking: `Db` has changed.", released, ["reefkv Db"])).toEqual(["reefkv Db#close"])
 })
 
 test("exports are found through renames, stars and namespaces, with types and inherited members", () => {
@@ -46,25 +70,17 @@ test("exports are found through renames, stars and namespaces, with types and in
   expect(exportNames(project.entries)).toEqual(names.map((name) => `reefkv ${name}`))
 })
 
-test("internal entries are neither recorded nor described, and a package with no other entry offers nothing", () => {
+test("internal entries and private packages are neither listed nor described", () => {
   const internal = { "./internal": "./ours.ts", "./internal/worker": "./ours.ts" }
   using project = entriesWith({
     "package.json": JSON.stringify({ name: "reefkv", exports: { "./internals": "./more.ts", ...internal } }),
     "more.ts": files["more.ts"],
     "ours.ts": "export const helper: number = 1",
-    "../hidden/package.json": JSON.stringify({ name: "@reefkv/hidden", exports: internal }),
+    "../hidden/package.json": JSON.stringify({ name: "@reefkv/hidden", exports: { ".": "./ours.ts" } }),
     "../hidden/ours.ts": "export const helper: number = 1"
   })
   expect(exportNames(project.entries)).toEqual(["reefkv/internals size"])
   expect(apiPage(project.entries)).not.toContain("helper")
-})
-
-test("a recorded name that moves to an internal entry counts as gone", () => {
-  using project = entriesWith({
-    "package.json": JSON.stringify({ name: "reefkv", exports: { "./internal": "./more.ts" } }),
-    "more.ts": files["more.ts"]
-  })
-  expect(compare("reefkv size\n", exportNames(project.entries)).missing).toEqual(["reefkv size"])
 })
 
 test("the strings of a union and the fields of its objects are public names", () => {

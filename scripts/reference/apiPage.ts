@@ -114,9 +114,7 @@ const membersOf = (declaration: Declaration): string =>
 
 export const apiPage = (entries: ReadonlyArray<Entry>): string => {
   const seen = new Set<string>()
-  const chapters = entries
-    .filter(({ specifier }) => /^reefkv($|\/)/.test(specifier))
-    .map((entry) => ({ ...entry, sections: sectionsOf(entry, seen) }))
+  const chapters = entries.map((entry) => ({ ...entry, sections: sectionsOf(entry, seen) }))
   const all = chapters.flatMap(({ sections }) => sections.map(([first]) => first))
   const exported = new Set(
     chapters.flatMap(({ source }) => exportsOf(source).flatMap((name) => resolve(source, name).map(idOf)))

@@ -34,22 +34,23 @@ export interface Declaration {
 
 interface Manifest {
   readonly name: string
-  readonly exports?: Readonly<Record<string, string | { readonly default: string }>>
+  readonly exports: Readonly<Record<string, string | { readonly default: string }>>
 }
 
 /** An entry `./internal`, or one below it, serves only the packages of this repository. */
 const isInternal = (subpath: string): boolean => /^\.\/internal($|\/)/.test(subpath)
 
-/** The entries that the packages of a checkout offer to users. A package with only internal entries offers nothing. */
-export const entriesOf = (root: string): ReadonlyArray<Entry> =>
-  [...new Bun.Glob("packages/*/package.json").scanSync({ cwd: root, absolute: true })].sort().flatMap((path) => {
-    const { exports = {}, name }: Manifest = JSON.parse(readFileSync(path, "utf8"))
-    const offered = Object.entries(exports).filter(([subpath]) => !isInternal(subpath))
-    return offered.map(([subpath, target]) => ({
+/** The entries of `reefkv`, which is the only package that users can install. */
+export const entriesOf = (root: string): ReadonlyArray<Entry> => {
+  const folder = join(root, "packages/reefkv")
+  const { exports, name }: Manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
+  return Object.entries(exports)
+    .filter(([subpath]) => !isInternal(subpath))
+    .map(([subpath, target]) => ({
       specifier: name + subpath.slice(1),
-      source: Source.of(join(dirname(path), typeof target === "string" ? target : target.default))
+      source: Source.of(join(folder, typeof target === "string" ? target : target.default))
     }))
-  })
+}
 
 /** Undefined for a module of another project. */
 const imported = (from: Source, specifier: string): Source | undefined =>

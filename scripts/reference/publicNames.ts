@@ -1,17 +1,15 @@
 /**
- * The names that programs, scripts and monitoring of users rely on. scripts/publicNames has a list of each kind, which only
- * grows: a program that was written against a release must keep working. The exports of `internal` entries are not recorded.
+ * The names that users' programs, scripts and monitoring rely on. scripts/publicNames lists today's names of each kind. The check
+ * reads those lists from the commit of the previous release, so no edit of a list can silence it.
  */
 import { type Entry, exportsOf, memberNamesOf, resolve, variantsOf } from "./declarations.ts"
 import type { CommandDoc } from "./observe.ts"
 
-/** The packages for applications. Methods, options, reasons of errors and types of events are recorded too. */
-const withMembers = /^(reefkv|@reefkv\/client)($|\/(?!parts))/
-
+/** Exports with their methods and options, the reasons of errors and the types of events. */
 export const exportNames = (entries: ReadonlyArray<Entry>): ReadonlyArray<string> =>
   entries.flatMap(({ source, specifier }) =>
     exportsOf(source).flatMap((name) => {
-      const declarations = withMembers.test(specifier) ? resolve(source, name) : []
+      const declarations = resolve(source, name)
       const members = declarations.flatMap(memberNamesOf).map((member) => `#${member}`)
       return ["", ...members, ...declarations.flatMap(variantsOf)].map((suffix) => `${specifier} ${name}${suffix}`)
     })
@@ -27,21 +25,31 @@ export const commandNames = (commands: ReadonlyArray<CommandDoc>): ReadonlyArray
     )
   ])
 
-export interface Comparison {
-  /** Recorded, but not in the code. */
-  readonly missing: ReadonlyArray<string>
-  /** In the code, but not recorded. */
-  readonly added: ReadonlyArray<string>
-  /** The list with the added names. It keeps the missing ones. */
-  readonly text: string
+const separators = /[ #=]/g
+
+/** The name and everything that contains it: `reefkv Db#close` gives `reefkv`, `reefkv Db` and itself. */
+const withOwners = (name: string): ReadonlyArray<string> => [
+  ...name.matchAll(separators).map(({ index }) => name.slice(0, index)),
+  name
+]
+
+/** Matches the last word of a name, as users write it, but not as a part of a longer word. A gRPC method needs no service. */
+const mentionOf = (name: string): RegExp => {
+  const word = name.replace(/^.*[ #=]|^\/[\w.]+\//, "")
+  return new RegExp(`(?<![\\w-])${RegExp.escape(word)}(?![\\w/-])`)
 }
 
-export const compare = (recordedText: string, names: ReadonlyArray<string>): Comparison => {
-  const recorded = new Set(recordedText.split(/\r?\n/).filter((line) => line !== ""))
-  const present = new Set(names)
-  return {
-    missing: [...recorded.difference(present)],
-    added: [...present.difference(recorded)],
-    text: `${[...recorded.union(present)].sort().join("\n")}\n`
-  }
+/**
+ * Returns the released names that are gone, unless one of the `breaks` has the name in backticks. The name of a removed type,
+ * entry or command also stands for its members and flags.
+ */
+export const unannounced = (
+  released: ReadonlyArray<string>,
+  present: ReadonlyArray<string>,
+  breaks: ReadonlyArray<string>
+): ReadonlyArray<string> => {
+  const existing = new Set(present.flatMap(withOwners))
+  const quoted = breaks.flatMap((line) => line.match(/`[^`]+`/g) ?? [])
+  const isAnnounced = (name: string) => !existing.has(name) && quoted.some((text) => mentionOf(name).test(text))
+  return released.filter((name) => !present.includes(name) && !withOwners(name).some(isAnnounced))
 }

@@ -252,7 +252,6 @@ export class WriteQueue {
       keys = new KeyQueue()
       this.spaces.set(space, keys)
     }
-    // Do not rename `place`: the mutation tests of earlier releases match this line by its text.
     const place = keys.enter(claim)
     if (!place.isWaiting) return this.start(space, place, start)
     return this.waitUntilReady(place, waitMsMax).then((isInTime) =>

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
@@ -11,6 +12,10 @@ export const previousRelease = { version: "0.13", commit: "7633188e" } as const
 /** False in a copy of the sources without their history. */
 export const hasCommit = (commit: string): boolean =>
   Bun.which("git") !== null && Bun.spawnSync(["git", "cat-file", "-e", `${commit}^{commit}`], { cwd: root }).success
+
+/** A file of the previous release. `path` is relative to the repository's root. */
+export const releasedText = (path: string): string =>
+  execFileSync("git", ["show", `${previousRelease.commit}:${path}`], { cwd: root, encoding: "utf8" })
 
 /** The folder with the installed sources of a release. It is kept between runs and clones. */
 export const checkoutOf = async (commit: string): Promise<string> => {
