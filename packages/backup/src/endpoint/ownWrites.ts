@@ -13,8 +13,6 @@ export const trackOwnWrites = (
   txn: TxnClientService,
   embedded: EmbeddedStore
 ): { readonly txn: TxnClientService } & Pick<BackupEndpoint, "isOnlyWriter"> => {
-  // `mayHaveOtherWrites` is absent if an earlier release in this thread has opened the store. That counts as possible
-  // other writes.
   const isOnlyWriter = (): boolean => gateOf(embedded).gate.mayHaveOtherWrites === false
   const transaction: TxnClientService["transaction"] = (body, options) =>
     Effect.suspend(() => {

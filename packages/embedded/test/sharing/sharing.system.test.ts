@@ -1,10 +1,11 @@
 /** Guests of a directory. Both sides are in this process, and talk over the real socket. */
 import { afterAll, expect, test } from "bun:test"
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { createServer } from "node:net"
+import { connect, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Exit, Scope } from "effect"
+import { version } from "../../../../package.json"
 import { open } from "../../../client/src/index.ts"
 import { kvSuite } from "../../../client/test/kvSuite.ts"
 import { serializableSuite } from "../../../client/test/serializableSuite.ts"
@@ -12,9 +13,9 @@ import { txnSuite } from "../../../client/test/txnSuite.ts"
 import { watchSuite } from "../../../client/test/watchSuite.ts"
 import { openHost } from "../../src/host/Host.ts"
 import { WriteGate } from "../../src/host/WriteGate.ts"
-import { Kind, Link } from "../../src/sharing/protocol/Link.ts"
-import { encodeJson } from "../../src/sharing/protocol/messages.ts"
-import { isOwner, openElsewhere, until } from "../sharingProcesses.ts"
+import { Kind, Link, protocol } from "../../src/sharing/protocol/Link.ts"
+import { decodeJson, encodeJson } from "../../src/sharing/protocol/messages.ts"
+import { errorOf, isOwner, openElsewhere, until } from "../sharingProcesses.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-sharing-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -178,6 +179,63 @@ test("an owner with another protocol is refused", async () => {
     reason: "refused",
     message: expect.stringMatching(/process 7 .* another version of reefkv .* use the same version in both/)
   })
+})
+
+test.each([
+  ["lacks a flag of 0.12", {}, "a release of ReefKV before 0.13"],
+  ["announces an old release", { tellsCleanup: true, release: "0.9.0" }, "ReefKV 0.9.0"]
+])("an owner that %s is refused, and receives nothing but the guest's release", async (_name, fields, runs) => {
+  const directory = newDirectory()
+  await using _ = await holdWithoutSharing(directory)
+  const received: Array<unknown> = []
+  const ended = Promise.withResolvers<void>()
+  await using server = createServer((socket) => {
+    const frame = ({ body, kind }) => {
+      received.push(kind === Kind.hello ? decodeJson(body) : kind)
+      link.send(Kind.hello, 0, 0, encodeJson({ protocol, pid: 7, parts: [], ...fields }))
+    }
+    const link = new Link(socket, { frame, writable() {}, ended: ended.resolve })
+  })
+  server.listen(join(directory, ".socket"))
+  const names = () => readdirSync(directory, { recursive: true }).sort()
+  const before = names()
+  const error = await errorOf(open(directory))
+  expect(error.reason).toBe("refused")
+  expect(error.message).toContain(`process 7, which has this directory open, runs ${runs}, which cannot work with`)
+  await ended.promise
+  expect(received).toEqual([{ protocol, release: version }])
+  expect(names()).toEqual(before)
+})
+
+test("an old copy of the package that has the directory open in this thread is refused", async () => {
+  const directory = newDirectory()
+  await using owner = await open(directory)
+  delete owner.embedded.parts[0].pd.pendingCleanup
+  expect(await errorOf(open(directory))).toMatchObject({
+    reason: "refused",
+    message: expect.stringMatching(/another copy of the package .* upgrade it to 0.13 first/)
+  })
+  await owner.put("k", "still open")
+})
+
+test("an owner announces its release, and the flags that a guest of 0.13 looks for", async () => {
+  const directory = newDirectory()
+  await using _ = await open(directory)
+  writeFileSync(join(directory, ".knock"), "")
+  await until(() => readdirSync(directory).includes(".socket"))
+  const welcome = Promise.withResolvers()
+  const frame = ({ body }) => welcome.resolve(decodeJson(body))
+  const link = new Link(connect(join(directory, ".socket")), { frame, writable() {}, ended() {} })
+  link.send(Kind.hello, 0, 0, encodeJson({ protocol }))
+  expect(await welcome.promise).toMatchObject({
+    release: version,
+    takesArrivals: true,
+    keepsBackupState: true,
+    answersForBackup: true,
+    tellsLead: true,
+    tellsCleanup: true
+  })
+  link.destroy()
 })
 
 test("an owner that cannot listen tells the guest why, and serves on", async () => {

@@ -20,6 +20,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { terminalText } from "@reefkv/wire"
+import { RELEASE } from "@reefkv/wire/internal"
 import { Cause, Console, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
@@ -27,7 +28,6 @@ import { layerHelp } from "./helpText.ts"
 import { hidingSecretsOf } from "./hideSecrets.ts"
 import { layerProcessLog } from "./processLog.ts"
 import { printToStdout, Shell } from "./Shell.ts"
-import { version } from "./version.ts"
 
 /**
  * The built-in flags of the command line library. Its `--log-level` is left out, because a process has a configuration
@@ -92,7 +92,7 @@ export const runProcess = <
     console.error(`error: stopped by ${signal} before the command was complete`)
     return exitCodeOf(signal)
   }
-  const program = Command.run(command, { version }).pipe(
+  const program = Command.run(command, { version: RELEASE }).pipe(
     Effect.provideService(Shell, shell),
     // Redact secrets from `console.error`, because the command line library prints the arguments that it does not
     // understand.

@@ -6,10 +6,10 @@ import { expandHome } from "@reefkv/disk/internal"
 import { layerNotices } from "@reefkv/scheduler/internal"
 import { GrpcSchedulerClient, StoreServer, type StoreServerOptions, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
+import { RELEASE } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer } from "effect"
 import { layerCpuMeter } from "../runtime/cpuMeter.ts"
-import { version } from "../runtime/version.ts"
 import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
@@ -75,7 +75,7 @@ export const storeProcess = (
           localTso,
           tenure,
           tracer,
-          release: version,
+          release: RELEASE,
           gracefulShutdownMs: server.gracefulShutdownTimeoutMs,
           apiVersion: apiVersions[storage.apiVersion],
           storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },

@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream"
 import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { KvError, toBytes } from "@reefkv/network-client/internal"
 import { requestTooLarge } from "@reefkv/wire"
+import { RELEASE } from "@reefkv/wire/internal"
 import { bodyBytesMax, type Frame, idMax, Kind, Link, protocol } from "../protocol/Link.ts"
 import {
   decodeJson,
@@ -60,7 +61,7 @@ export class OwnerConnection {
         this.loseAll(() => true)
       }
     })
-    const hello: Hello = { protocol }
+    const hello: Hello = { protocol, release: RELEASE }
     this.link.send(Kind.hello, 0, 0, encodeJson(hello))
   }
 

@@ -9,7 +9,7 @@ import type { Duplex } from "node:stream"
 import { type Lane, type Ticket, toText } from "@reefkv/network-client/internal"
 import { everyCommand, type Storage } from "@reefkv/storage"
 import { cdcpb, decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
-import { STORE_FEATURES } from "@reefkv/wire/internal"
+import { RELEASE, STORE_FEATURES } from "@reefkv/wire/internal"
 import { processReplies, type ReplyAccount, type ReplyMemory, type Reservation } from "@reefkv/wire/internal/replies"
 import { Effect, Result } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
@@ -166,6 +166,7 @@ export class GuestConnection {
     const welcome: Welcome = {
       protocol,
       pid: process.pid,
+      release: RELEASE,
       takesArrivals: true,
       keepsBackupState: true,
       answersForBackup: true,

@@ -6,23 +6,24 @@ import type { EmbeddedVersion } from "../../directory/admit.ts"
 
 export interface Hello {
   readonly protocol: number
+  /** The guest's release. 0.13 sends none. */
+  readonly release?: string
 }
 
 export interface Welcome {
   readonly protocol: number
   readonly pid: number
-  /** The owner accepts the frames `registration`, `writeHeader` and `givenHistory`. An owner of an earlier release does not. */
-  readonly takesArrivals?: true
-  /** The owner's scheduler has the methods `updateBackupState` and `raiseTimestamps`. An owner of an earlier release would end the connection. */
-  readonly keepsBackupState?: true
-  /** The owner's scheduler has the method `askBackupWriter`. */
-  readonly answersForBackup?: true
-  /** The owner's scheduler has the method `leadMs`. */
-  readonly tellsLead?: true
-  /** The owner's scheduler has the method `pendingCleanup`. */
+  /** The owner's release. 0.13 sends none. */
+  readonly release?: string
+  /** A guest of 0.13 uses some frames and methods only if the owner sends these five flags. */
+  readonly takesArrivals: true
+  readonly keepsBackupState: true
+  readonly answersForBackup: true
+  readonly tellsLead: true
+  /** Owners before 0.12 lack this flag, and are refused. An owner of 0.12 sends the same `Welcome` as one of 0.13. */
   readonly tellsCleanup?: true
   /** The bits of `StoreFeature`. */
-  readonly features?: number
+  readonly features: number
   readonly parts: ReadonlyArray<{
     readonly apiVersion: EmbeddedVersion
     readonly clusterId: bigint
@@ -59,7 +60,6 @@ export interface GivenHistory {
 
 export interface Failure {
   readonly reason: KvErrorReason
-  /** The error's code. Owners of release 0.4 or older send none. */
   readonly code?: KvErrorCode | undefined
   readonly message: string
 }

@@ -1,4 +1,0 @@
-/** The release of this program. */
-import workspace from "../../../../package.json" with { type: "json" }
-
-export const { version } = workspace
