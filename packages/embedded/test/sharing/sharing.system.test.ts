@@ -148,7 +148,7 @@ test("a call that waits for the next owner fails when its guest closes", async (
   const parts = [{ apiVersion: "V2", clusterId: 1n, storeId: 1 }]
   const server = createServer((socket) => {
     const frame = ({ kind }) => {
-      if (kind === Kind.hello) link.send(Kind.hello, 0, 0, encodeJson({ protocol: 1, pid: 7, parts }))
+      if (kind === Kind.hello) link.send(Kind.hello, 0, 0, encodeJson({ protocol, pid: 7, release: version, parts }))
       if (kind !== Kind.scheduler) return
       server.close()
       socket.destroy()
