@@ -18,13 +18,6 @@ export const builtin = (name) => (process.getBuiltinModule ?? refuseNode)(name)
 /** Stands for `import()` of a name that is only known at run time, such as that of an engine. */
 export const importModule = (name) => import(/* webpackIgnore: true */ /* @vite-ignore */ name)
 
-/** Stands for `Promise.withResolvers`, which Node 20 lacks. A database in memory works there. */
-export const withResolvers = () => {
-  const resolvers = {}
-  resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }))
-  return resolvers
-}
-
 /**
  * The place from which the package finds its files and its native libraries. webpack writes the path of the build's machine for
  * `import.meta.url`. If the program was moved since, its libraries are beside its main module.

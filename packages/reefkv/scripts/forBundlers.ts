@@ -27,10 +27,9 @@ export const withRuntime = (code: string): string => {
     .replace(requireOfBun, "__builtin")
     .replaceAll("process.getBuiltinModule(", "__builtin(")
     .replace(importOfVariable, "__importModule(")
-    .replaceAll("Promise.withResolvers(", "__withResolvers(")
     .replaceAll("import.meta.url", "__moduleUrl()")
   // An import takes effect before all statements, also from the last line.
   return changed === code
     ? code
-    : `${changed}\nimport { builtin as __builtin, importModule as __importModule, moduleUrl as __moduleUrl, withResolvers as __withResolvers } from "./runtime.js";`
+    : `${changed}\nimport { builtin as __builtin, importModule as __importModule, moduleUrl as __moduleUrl } from "./runtime.js";`
 }

@@ -67,6 +67,7 @@ const nodes = present([
   ...(hasTools ? [tool("node22/bin/node"), tool("node24/bin/node")] : [])
 ])
 const isOld = (version: string): boolean => !Bun.semver.satisfies(version, `^${oldestNode}.14.0 || >=23.6.0`)
+const supportedNodes = nodes.filter(({ version }) => !isOld(version))
 const denos = present([Bun.which("deno"), hasTools ? tool("deno/deno") : undefined])
 
 const built = join(user, "node_modules/reefkv")
@@ -171,16 +172,16 @@ for (const { path, version } of nodes) {
   if (isOld(version)) {
     test(`Node ${version} is too old for files, and the error says so`, async () => {
       const child = Bun.spawn([path, "program.mjs", "create", "unused"], { cwd: user, stderr: "pipe" })
-      expect(await new Response(child.stderr).text()).toContain(`a store with a directory needs Node ${oldestNode}`)
+      expect(await new Response(child.stderr).text()).toContain(`needs Node ${oldestNode}`)
       expect(await child.exited).toBe(1)
       const command = [path, "node_modules/reefkv/reefkv.js", "start", "--port=0", "--data=unused", "--", "true"]
       const { exitCode, stderr } = Bun.spawnSync(command, { cwd: user })
-      expect(`${exitCode} ${stderr}`).toStartWith(`1 error: a store with a directory needs Node ${oldestNode}`)
+      expect(`${exitCode} ${stderr}`).toStartWith(`1 error: reefkv needs Node ${oldestNode}`)
     })
-    test(`Node ${version} runs a database in memory, and every other entry names the version that it needs`, async () => {
+    test(`Node ${version} is refused by every entry, with the version that it needs`, async () => {
       const needs = `needs Node ${oldestNode}`
       expect(await outputOf([path], "oldNode.mjs")).toBe(
-        `memory works\ncluster ${needs}\nconnect ${needs}\nsql ${needs}\nsimulate ${needs}\n`
+        `memory ${needs}\ncluster ${needs}\nconnect ${needs}\nsimulate ${needs}\n`
       )
     })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)
@@ -348,8 +349,10 @@ test(
   installTimeoutMs
 )
 
-test.skipIf(nodes.length === 0)("a new store opens without the parts of Node that take long to load", async () => {
-  const program = `
+test.skipIf(supportedNodes.length === 0)(
+  "a new store opens without the parts of Node that take long to load",
+  async () => {
+    const program = `
     import { collection, open, unchecked } from "reefkv"
     for (const directory of [":memory:", ...process.argv.slice(2)]) {
       const db = await open(directory)
@@ -358,13 +361,13 @@ test.skipIf(nodes.length === 0)("a new store opens without the parts of Node tha
     const slow = ["worker_threads", "stream", "zlib", "crypto", "assert", "internal/fs/streams", "http", "http2", "net"]
     const loaded = slow.filter((name) => process.moduleLoadList.includes("NativeModule " + name))
     process._rawDebug(JSON.stringify(loaded))`
-  writeFileSync(join(user, "loaded.mjs"), program)
-  for (const { path, version } of nodes) {
-    const directories = isOld(version) ? [] : [mkdtempSync(join(root, "store-"))]
-    const { stderr } = Bun.spawnSync([path, "loaded.mjs", ...directories], { cwd: user })
-    expect(stderr.toString()).toBe("[]\n")
+    writeFileSync(join(user, "loaded.mjs"), program)
+    for (const { path } of supportedNodes) {
+      const { stderr } = Bun.spawnSync([path, "loaded.mjs", mkdtempSync(join(root, "store-"))], { cwd: user })
+      expect(stderr.toString()).toBe("[]\n")
+    }
   }
-})
+)
 
 const newNodes = nodes.filter(({ version }) => Bun.semver.satisfies(version, "^22.15.0 || >=23.6.0"))
 const withNewNodes = (name: string, body: (path: string) => unknown) =>
@@ -597,7 +600,7 @@ const expectedHashes = (): string => {
 }
 
 test("simulate runs in bun test", () => expect(JSON.parse(expectedHashes())).toHaveLength(2), installTimeoutMs)
-for (const { path, version } of [...nodes.filter((node) => !isOld(node.version)), ...denos]) {
+for (const { path, version } of [...supportedNodes, ...denos]) {
   const flags = version.startsWith("deno") ? ["test", "--allow-all", "--no-check"] : ["--test"]
   test(
     `simulate has the hashes of Bun in node:test on ${version}`,
