@@ -43,8 +43,8 @@ const surprises: ReadonlyArray<readonly [isSo: (row: Row) => boolean, note: stri
   [({ key }) => key !== key.trim(), "spaces around a key are a part of it"]
 ]
 
-const dataSetOf = (path: string, bytes: Uint8Array): DataSet => {
-  const { keptQuotesLine, rows } = readRows(linesOfFile(bytes))
+const dataSetOf = (path: string, bytes: Uint8Array, encoding: string): DataSet => {
+  const { keptQuotesLine, rows } = readRows(linesOfFile(bytes, { encoding }))
   // If a key occurs twice, load only its last value, because reading back checks every pair.
   const values = new Map<string, string>()
   for (const { key, line, value } of rows) {
@@ -64,15 +64,21 @@ const dataSetOf = (path: string, bytes: Uint8Array): DataSet => {
   return { name: path, pairs, notes }
 }
 
-const loadFile = Effect.fnUntraced(function* (path: string) {
+const loadFile = Effect.fnUntraced(function* (path: string, encoding: string) {
   const refused = (problem: string) => new StartError({ message: `${path}: ${problem}` })
   const files = yield* FileSystem.FileSystem
   const bytes = yield* Effect.mapError(files.readFile(expandHome(path)), (error) =>
     refused(`cannot be read: ${fileProblem(error)}`)
   )
-  return yield* Effect.try({ try: () => dataSetOf(path, bytes), catch: (error) => refused((error as Error).message) })
+  return yield* Effect.try({
+    try: () => dataSetOf(path, bytes, encoding),
+    catch: (error) => refused((error as Error).message)
+  })
 })
 
 /** `cities`, or the path of a file. */
-export const loadDataSet = (source: string): Effect.Effect<DataSet, StartError, FileSystem.FileSystem> =>
-  source === "cities" ? loadCities : loadFile(source)
+export const loadDataSet = (
+  source: string,
+  encoding: string
+): Effect.Effect<DataSet, StartError, FileSystem.FileSystem> =>
+  source === "cities" ? loadCities : loadFile(source, encoding)

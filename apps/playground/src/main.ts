@@ -18,7 +18,7 @@ import {
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag, engineText, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
+import { encodingFlag, engineFlag, engineText, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect, FileSystem, Option } from "effect"
@@ -66,9 +66,12 @@ const flags = {
   ),
   load: Flag.String("load").pipe(
     Flag.withDescription(
-      "The data to load: cities, none, or a file in UTF-8 or UTF-16 whose lines have a key, a tab and a value. Quotes are kept unless a spreadsheet has clearly added them: around a key, or around doubled quotes, a tab or a line break. The default is cities, or none with API version v1"
+      "The data to load: cities, none, or a file whose lines have a key, a tab and a value. Quotes are kept unless a spreadsheet has clearly added them: around a key, or around doubled quotes, a tab or a line break. The default is cities, or none with API version v1"
     ),
     Flag.optional
+  ),
+  encoding: encodingFlag.pipe(
+    Flag.withDescription("The encoding of the file of --load, such as utf-16le or windows-1252. The default is utf-8")
   ),
   port: Flag.Int("port").pipe(
     Flag.withDescription("The scheduler's port, to which clients connect. 0 chooses a free port"),
@@ -133,7 +136,10 @@ const playground = Command.make("playground", flags, (input) =>
       const { engine } = values.storage
       yield* loadEngine(engine)
       const named = Option.getOrUndefined(input.load)
-      const ownData = named === undefined || ["cities", "none"].includes(named) ? undefined : yield* loadDataSet(named)
+      const ownData =
+        named === undefined || ["cities", "none"].includes(named)
+          ? undefined
+          : yield* loadDataSet(named, input.encoding)
       const terminal = yield* openTerminal({ ...input, events: input.events || values.log.level === "debug" })
       const directory = yield* dataDirectory(input.data)
       if (!input.quiet)
@@ -189,7 +195,8 @@ const playground = Command.make("playground", flags, (input) =>
         const version = yield* readApiVersion({ endpoints: cluster.endpoints })
         const dataSet = named ?? defaultDataSet(version)
         const replicas = Math.min(replicasMax, input.stores)
-        if (dataSet !== "none") yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet)), replicas, terminal)
+        if (dataSet !== "none")
+          yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet, input.encoding)), replicas, terminal)
         if (input.exit) return
         if (dataSet === "cities" && (version === "V2" || version === "DUAL")) {
           // Loading the library at the start would delay the first write.

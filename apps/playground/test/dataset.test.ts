@@ -21,9 +21,9 @@ test("batches are bounded by count and by bytes, and a larger pair is alone", ()
   expect(pairs.batches(3, 10).join(" ")).toBe("0,3 3,5 5,6 6,8 8,9")
 })
 
-const loaded = async (content: string | Uint8Array) => {
+const loaded = async (content: string | Uint8Array, encoding = "utf-8") => {
   const files = FileSystem.layerNoop({ readFile: () => Effect.succeed(Buffer.from(content)) })
-  const read = Effect.match(loadDataSet("a.tsv"), {
+  const read = Effect.match(loadDataSet("a.tsv", encoding), {
     onFailure: ({ message }) => message,
     onSuccess: ({ notes = [], pairs }) => [
       ...pairs.slice(0, pairs.length).map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`),
@@ -38,7 +38,6 @@ const keptQuotes = "quotes are kept as a part of the value, as in line 1"
 test.each([
   ["CRLF and blank lines", "a\t1\r\n\r\n  \r\n\t\t\r\nb\t2\r\n", ["a=1", "b=2"]],
   ["CR", "a\t1\rb\t2\r", ["a=1", "b=2"]],
-  ["UTF-16", Buffer.from("\ufeffü\t1\r\nö\t2", "utf16le"), ["ü=1", "ö=2"]],
   [
     "spaces, tabs and empty values",
     " a\t 1\t2 \nb\t",
@@ -61,10 +60,14 @@ test.each([
 })
 
 test.each([
-  ["line 2: the text is not UTF-8 at column 2", Buffer.from("a\t1\nMüller\t2", "latin1")],
+  ["line 2: the text is not UTF-8; name the file's encoding with --encoding", Buffer.from("a\t1\nMüller\t2", "latin1")],
   ['line 3: expected key, a tab and a value; only a tab separates them, not ";"', "a\t1\r\n\r\nb;2"],
   ["line 1: expected key, a tab and a value; the key is empty", "\t1"],
   ["line 3: the key has 5000 bytes, and the limit is 4096", `a\t"1\n2"\n${"k".repeat(5_000)}\t1`]
 ])("a file is refused: %s", async (problem, content) => {
   expect(await loaded(content)).toStartWith(`a.tsv: ${problem}`)
+})
+
+test("a file is read in the encoding that is named", async () => {
+  expect(await loaded(Buffer.from("\ufeffü\t1\r\nö\t2", "utf16le"), "utf-16le")).toEqual(["ü=1", "ö=2"])
 })

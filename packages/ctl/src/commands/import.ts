@@ -3,6 +3,7 @@
 import { createReadStream } from "node:fs"
 import * as NodeStream from "@effect/platform-node/NodeStream"
 import { Batch, plural } from "@reefkv/backup/internal/data"
+import { encodingFlag } from "@reefkv/process/internal"
 import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -32,6 +33,7 @@ export const importLines = Command.make(
   "import",
   {
     file: Argument.String("file").pipe(Argument.withDescription("The file to read. Use /dev/stdin for standard input")),
+    encoding: encodingFlag,
     ...kindFlags,
     ignoreUnknown: switchFlag(
       "ignore-unknown",
@@ -60,7 +62,7 @@ export const importLines = Command.make(
     const cluster = yield* openData({ mayCreate: true })
     const data = yield* chosenKind(cluster, flags)
     const canExpire = data.kind === "raw" && cluster.form.apiVersion !== "V1"
-    const reader = new TextReader()
+    const reader = new TextReader({ encoding: flags.encoding })
     const batch = new Batch()
     const resent = new ResentKeys()
     let batchLines = { first: 0, last: 0 }

@@ -52,6 +52,7 @@ export const rowFlags = {
 }
 
 interface ImportFlags extends CollectionFlags {
+  readonly encoding: string
   readonly overwrite: boolean
   readonly ignoreUnknown: boolean
   readonly fromLine: Option.Option<number>
@@ -129,6 +130,7 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
   const importing = importRows(rowStore, chunks(), {
     collection,
     format,
+    encoding: flags.encoding,
     definition: Option.getOrUndefined(flags.definition),
     keyFields: Option.getOrUndefined(flags.keyFields)
       ?.split(",")

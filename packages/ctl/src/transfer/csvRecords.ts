@@ -1,5 +1,5 @@
-/** Splits a CSV file into records of text, whichever encoding, delimiter and line ends a spreadsheet has chosen. */
-import { TextError, TextReader } from "@reefkv/wire"
+/** Splits a CSV file into records of text, whichever delimiter and line ends a spreadsheet has chosen. */
+import { StrictDecoder } from "@reefkv/wire"
 import { CsvError, Parser } from "csv-parse"
 import { BadInput } from "./FileRow.ts"
 
@@ -29,42 +29,22 @@ const headerCharsMax = 2 ** 20
 const lineBreak = /\r\n|\r|\n/g
 const sepLine = /^"?sep=([^\r\n"])"?[,;\t]*(?:\r\n|\r|\n)/i
 
-interface Text {
-  readonly text: string
-  /** Set if the input has an encoding error. The text is valid only before `line`. */
-  readonly bad?: { readonly line: number; readonly error: TextError }
-}
-
 /**
- * Decodes the chunks. TextReader is used only to detect input that is not UTF-8 or UTF-16 and to report its line. It
- * cannot supply the text, because it drops line ends, which a quoted cell must keep.
+ * Stands for the bytes that could not be decoded. The parser returns a record only after it has seen a few more
+ * characters, and the record of these characters never ends.
  */
-const textOf = async function* (chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Text> {
-  const checker = new TextReader()
-  const checked = (lines: Iterable<string>): Pick<Text, "bad"> => {
-    try {
-      Array.from(lines)
-      return {}
-    } catch (error) {
-      if (!(error instanceof TextError) || checker.line <= 1) throw error
-      return { bad: { line: checker.line, error } }
-    }
+const undecoded = "\ufffd".repeat(8)
+
+/** Yields the text of the pieces in one string. After an error, it yields the text before the error and then throws. */
+const joined = function* (pieces: Iterable<string>): Generator<string> {
+  let text = ""
+  try {
+    for (const piece of pieces) text += piece
+  } catch (error) {
+    yield text + undecoded
+    throw error
   }
-  let decoder: InstanceType<typeof TextDecoder> | undefined
-  let isBigEndian = false
-  let unread = Buffer.alloc(0)
-  for await (const chunk of chunks) {
-    const check = checked(checker.push(chunk))
-    const bytes = Buffer.concat([unread, chunk])
-    const ready = bytes.subarray(0, bytes.length - (bytes.length % 2))
-    unread = bytes.subarray(ready.length)
-    if (decoder === undefined && ready.length > 0) {
-      isBigEndian = ready.readUInt16BE() === 0xfeff
-      decoder = new TextDecoder(isBigEndian || ready.readUInt16LE() === 0xfeff ? "utf-16le" : "utf-8")
-    }
-    yield { text: decoder?.decode(isBigEndian ? ready.swap16() : ready, { stream: true }) ?? "", ...check }
-  }
-  yield { text: (decoder ?? new TextDecoder()).decode(unread), ...checked(checker.end()) }
+  yield text
 }
 
 interface Start {
@@ -201,6 +181,7 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
 /** Leaves out the lines before `headerLine`, and the records that have only empty cells. */
 export const csvRecords = async function* (
   chunks: AsyncIterable<Uint8Array>,
+  encoding: string,
   headerLine = 1
 ): AsyncGenerator<CsvRecord> {
   let head: Head = { text: "", line: 1, delimiter: undefined }
@@ -217,12 +198,10 @@ export const csvRecords = async function* (
     }
     if (isLast) yield* split(undefined)
   }
-  for await (const { bad, text } of textOf(chunks)) {
-    for await (const record of take(text, { isLast: false })) {
-      if (bad !== undefined && record.lastLine >= bad.line) break
-      yield record
-    }
-    if (bad !== undefined) throw bad.error
+  const decoder = new StrictDecoder({ encoding })
+  for await (const chunk of chunks) {
+    for (const text of joined(decoder.push(chunk))) yield* take(text, { isLast: false })
   }
+  for (const text of joined(decoder.end())) yield* take(text, { isLast: false })
   yield* take("", { isLast: true })
 }

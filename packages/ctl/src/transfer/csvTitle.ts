@@ -19,9 +19,13 @@ const searchedLinesMax = 20
  */
 const convincingNamesMin = 2
 
-const headerAt = async (input: RereadableInput, line: number | undefined): Promise<CsvRecord | undefined> => {
+const headerAt = async (
+  input: RereadableInput,
+  encoding: string,
+  line: number | undefined
+): Promise<CsvRecord | undefined> => {
   try {
-    for await (const record of csvRecords(input.start(), line)) return record
+    for await (const record of csvRecords(input.start(), encoding, line)) return record
   } catch (error) {
     if (!(error instanceof BadInput || error instanceof TextError)) throw error
   }
@@ -45,11 +49,11 @@ const betterHeaderLine = async (
   const expected = new Set(namesIn([...keys, ...typed, ...fieldsIn(outlineIn(to.definition)), ...Object.values(own)]))
   const countIn = (names: ReadonlyArray<string>) => names.filter((name) => expected.has(name)).length
 
-  let bestCount = countIn(namesIn((await headerAt(input, options.headerLine))?.cells ?? []))
+  let bestCount = countIn(namesIn((await headerAt(input, options.encoding, options.headerLine))?.cells ?? []))
   if (bestCount >= convincingNamesMin) return undefined
   let bestLine: number | undefined
   for (let line = 1; line <= searchedLinesMax; line++) {
-    const record = await headerAt(input, line)
+    const record = await headerAt(input, options.encoding, line)
     if (record?.line !== line) continue
     const names = namesIn(record.cells)
     const count = countIn(names)

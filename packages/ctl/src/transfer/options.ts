@@ -35,6 +35,8 @@ export interface ImportProgress {
 }
 
 export interface ImportOptions extends FileOptions {
+  /** A label of TextDecoder. */
+  readonly encoding: string
   readonly keyFields: ReadonlyArray<string> | undefined
   /** The types given with `--type`, by column name. `*` applies to every column whose type is otherwise unknown. */
   readonly types: ReadonlyMap<string, CellType>

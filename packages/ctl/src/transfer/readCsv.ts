@@ -20,7 +20,7 @@ export const readCsv = async function* (
   options: ImportOptions
 ): AsyncGenerator<Entry> {
   let header: Columns | undefined
-  for await (const record of csvRecords(chunks, options.headerLine)) {
+  for await (const record of csvRecords(chunks, options.encoding, options.headerLine)) {
     const { cells, line } = record
     const columns = header
     if (columns !== undefined) {

@@ -16,7 +16,7 @@ export const readJsonLines = async function* (
   to: Destination,
   options: ImportOptions
 ): AsyncGenerator<Entry> {
-  const reader = new TextReader()
+  const reader = new TextReader({ encoding: options.encoding })
   const entriesOf = function* (lines: Iterable<string>): Generator<Entry> {
     for (const text of lines) {
       if (text.trim() !== "") yield { line: reader.line, chars: text.length, read: () => rowOf(text, to, options) }

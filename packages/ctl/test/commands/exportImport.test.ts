@@ -20,9 +20,9 @@ afterAll(async () => {
   rmSync(directory, { recursive: true })
 })
 
-const importRaw = (content: string | Uint8Array) => {
+const importRaw = (content: string | Uint8Array, ...flags: ReadonlyArray<string>) => {
   writeFileSync(file, content)
-  return runAt(pd, "import", "--raw", file)
+  return runAt(pd, "import", "--raw", file, ...flags)
 }
 const linesOf = (...objects: ReadonlyArray<object>): string => objects.map((one) => JSON.stringify(one)).join("\n")
 const inAnHour = Math.floor(Date.now() / 1_000) + 3_600
@@ -42,7 +42,9 @@ test("import reads a file with a byte order mark, CRLF, and characters across it
 
 test("import reads UTF-16 and CR, and a null as no expiry", async () => {
   const lines = linesOf({ key: "wide/ö", value: "1", expires_at: null }, { key: "wide/ü", value: "2" })
-  expect(await importRaw(Buffer.from(`\ufeff${lines.replace("\n", "\r")}`, "utf16le"))).toEqual(["2 keys stored"])
+  const wide = Buffer.from(`\ufeff${lines.replace("\n", "\r")}`, "utf16le")
+  expect(await importRaw(wide)).toContain("--encoding, such as utf-16le or windows-1252")
+  expect(await importRaw(wide, "--encoding", "UTF-16LE")).toEqual(["2 keys stored"])
   expect(await runAt(pd, "export", "--raw", "--prefix", "wide/")).toEqual([lines.replace(',"expires_at":null', "")])
 })
 

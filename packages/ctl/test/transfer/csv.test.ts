@@ -21,8 +21,6 @@ const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, "utf16le")
 test.each([
   ["a clean file", clean],
   ["a byte order mark and CRLF", `\ufeff${clean.replace(/(?<!two)\n/g, "\r\n")}`],
-  ["UTF-16 with tabs", utf16(clean.replaceAll(",", "\t"))],
-  ["big-endian UTF-16", utf16(clean).swap16()],
   ["spaces after the commas", clean.replaceAll(",", ", ")],
   ["capitals in the header, and slashes after the year", clean.replace("id,name", "ID,Name").replace("-01-", "/01/")],
   ["semicolons", clean.replaceAll(",", ";")],
@@ -55,6 +53,30 @@ test.each([
 ])("%j is refused", async (file, error) => {
   await using files = await openFiles()
   expect(await files.imported("people", file, csv)).toMatch(error)
+})
+
+test.each([
+  ["utf-16le", utf16(clean.replaceAll(",", "\t"))],
+  ["utf-16le", Buffer.from(clean, "utf16le")],
+  ["utf-16be", utf16(clean).swap16()],
+  ["windows-1252", Buffer.from(clean, "latin1")]
+])("a file in %s is read only with its encoding (%#)", async (encoding, file) => {
+  for (const chunkBytes of [1, 4_096]) {
+    await using files = await openFiles()
+    expect(await files.imported("people", file, csv, chunkBytes)).toMatch(/^0 stored.*not UTF-8.*--encoding/)
+    expect(await files.imported("people", file, { ...csv, encoding }, chunkBytes)).toBe(2)
+    expect<unknown>(await files.db.in(people).list().toArray()).toStrictEqual(rows)
+  }
+})
+
+test("an import that has stopped at other bytes continues with their encoding, and loses no row", async () => {
+  const file = Buffer.from("name,id\r\nAda,1\r\nÅsa,2\r\nBob,3", "latin1")
+  for (let chunkBytes = 1; chunkBytes <= file.length; chunkBytes += 3) {
+    await using files = await openFiles()
+    expect(await files.imported("people", file, csv, chunkBytes)).toMatch(/^1 stored; line 3: the text is not UTF-8/)
+    expect(await files.imported("people", file, { ...csv, encoding: "windows-1252", fromLine: 3 })).toBe(2)
+    expect(await files.db.in(people).get(2)).toEqual({ id: 2, name: "Åsa" })
+  }
 })
 
 test("flags settle what is in doubt", async () => {

@@ -47,6 +47,7 @@ export const openFiles = async () => {
           types: new Map(),
           decimal: undefined,
           timeZone: undefined,
+          encoding: "utf-8",
           ignoreUnknown: false,
           overwrite: false,
           fromLine: 1,

@@ -14,17 +14,17 @@ test.each([
   ["the name of a field", `Name;;\nNote;draft;\n${table}`, 3],
   ["a byte order mark and sep=", `\ufeffsep=~\r\nMembers\r\n${table.replaceAll(";", "~")}`, 3],
   ["CR", `Members\n\n${table}`.replaceAll("\n", "\r"), 3],
-  ["UTF-16", Buffer.from(`\ufeffMembers\r\n\r\n${table.replaceAll(";", "\t")}`, "utf16le"), 3],
+  ["UTF-16", Buffer.from(`\ufeffMembers\r\n\r\n${table.replaceAll(";", "\t")}`, "utf16le"), 3, "utf-16le"],
   ["19 lines", "Members\n".repeat(19) + table, 20]
-])("a title with %s is reported, and can be skipped", async (_, file, headerLine) => {
+])("a title with %s is reported, and can be skipped", async (_, file, headerLine, encoding = "utf-8") => {
   await using files = await openFiles()
   for (const chunkBytes of [1, 4_096]) {
     for (const ignoreUnknown of [false, true]) {
-      expect(await files.imported("people", file, { ...csv, ignoreUnknown }, chunkBytes)).toMatch(
+      expect(await files.imported("people", file, { ...csv, encoding, ignoreUnknown }, chunkBytes)).toMatch(
         new RegExp(`^0 stored.*seems to have a title.*--header-line ${headerLine}\\.`)
       )
     }
-    expect(await files.imported("people", file, { ...csv, headerLine }, chunkBytes)).toBe(1)
+    expect(await files.imported("people", file, { ...csv, encoding, headerLine }, chunkBytes)).toBe(1)
     expect(await files.db.in(people).get(1)).toEqual({ id: 1, name: "Zoë", joined: new Date("2026-03-04") })
   }
 })

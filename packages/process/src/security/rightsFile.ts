@@ -5,9 +5,8 @@
 import { readFileSync } from "node:fs"
 import { parseTomlFile } from "@reefkv/config"
 import { CertificateGrant, Client, decodeStrictly } from "@reefkv/server"
-import { rangeTextWarning, TextError } from "@reefkv/wire"
+import { rangeTextWarning, TextError, textOfFile } from "@reefkv/wire"
 import { shownPath } from "@reefkv/wire/internal"
-import { tomlText } from "../settings/tomlText.ts"
 
 const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date)
@@ -31,7 +30,7 @@ const grantOf = (name: string, written: unknown): CertificateGrant => {
 
 const textIn = (path: string): string => {
   try {
-    return tomlText(readFileSync(path))
+    return textOfFile(readFileSync(path))
   } catch (error) {
     throw new Error(error instanceof TextError ? `${path}: ${error.message}` : `${shownPath(path)} cannot be read`)
   }

@@ -14,10 +14,10 @@ import {
   type Values
 } from "@reefkv/config"
 import { expandHome } from "@reefkv/disk/internal"
+import { textOfFile } from "@reefkv/wire"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { fileProblem } from "./fileProblem.ts"
-import { tomlText } from "./tomlText.ts"
 
 /** An error that the administrator can fix. It is printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
@@ -98,5 +98,5 @@ export const readToml = Effect.fnUntraced(function* (path: string) {
   const bytes = yield* Effect.mapError(files.readFile(expandHome(path)), (error) =>
     refused(`cannot be read: ${fileProblem(error)}`)
   )
-  return yield* Effect.try({ try: () => tomlText(bytes), catch: (error) => refused((error as Error).message) })
+  return yield* Effect.try({ try: () => textOfFile(bytes), catch: (error) => refused((error as Error).message) })
 })

@@ -64,7 +64,7 @@ describe("the files with rights of clients", () => {
       ['[shop.example.com]\nwrite = ["shop/"]', 'a name with dots needs quotes: write ["shop.example.com"]'],
       ['[[shop]]\nwrite = ["shop/"]', "[shop]: write the name in single brackets"],
       ['write = ["shop/"]', "[write]: expected the name of a client in brackets"],
-      ['[shop]\nwrite = ["k\xf6ln/"]', "line 2: the text is not UTF-8 at column 12"]
+      ['[shop]\nwrite = ["k\xf6ln/"]', "line 2: the text is not UTF-8; save the file as UTF-8"]
     ]
     for (const [text, problem] of mistakes) {
       writeFileSync(path, text, "latin1")
@@ -123,11 +123,12 @@ describe("the files with rights of clients", () => {
   })
 
   test.each([
-    ["UTF-16", (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le")],
+    ["a byte order mark and CRLF", (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`)],
     ["a byte order mark and CR", (text: string) => Buffer.from(`\ufeff${text.replaceAll("\n", "\r")}`)],
     [
-      "indents, and a comment in Latin-1",
-      (text: string) => Buffer.from(`# K\xf6ln\n${text.replace(/^/gm, "  ")}`, "latin1")
+      "indents, and a comment that is in Latin-1 outside PEM blocks",
+      (text: string) =>
+        Buffer.from(`# K\xf6ln\n${text.replace(/^/gm, "  ")}`, text.includes("-----BEGIN") ? "latin1" : "utf8")
     ]
   ])("certificates, keys and rights are read with %s", async (_, encode) => {
     writeFileSync(path, '[shop]\nwrite = ["shop/"]\n')

@@ -26,20 +26,19 @@ const dataDirIn = async (bytes: Uint8Array): Promise<string> => {
   )
 }
 
-test("a configuration is read in UTF-8 and UTF-16, with each line end", async () => {
+test("a configuration is read with a byte order mark and each line end", async () => {
   for (const end of ["\n", "\r\n", "\r"]) {
-    for (const encoding of ["utf8", "utf16le"] as const) {
-      expect(await dataDirIn(Buffer.from(`\ufeff[storage]${end}data-dir = "Bücher"`, encoding))).toBe("Bücher")
-    }
+    expect(await dataDirIn(Buffer.from(`\ufeff[storage]${end}data-dir = "Bücher"`))).toBe("Bücher")
   }
 })
 
-test("bytes that are not UTF-8 are refused in a value, and accepted in a comment", async () => {
-  const latin1 = (directory: string) => Buffer.from(`# Größe\n[storage]\ndata-dir = "${directory}" # für uns`, "latin1")
-  expect(await dataDirIn(latin1("books"))).toBe("books")
-  expect(await dataDirIn(latin1("#Bücher"))).toBe(
-    "a.toml: line 3: the text is not UTF-8 at column 15; save it as UTF-8"
-  )
+test.each([
+  [2, Buffer.from('[storage]\ndata-dir = "Bücher"', "latin1")],
+  [1, Buffer.from("# Größe\n[storage]", "latin1")],
+  [1, Buffer.from("\ufeff[storage]", "utf16le")],
+  [1, Buffer.from("[storage]", "utf16le")]
+])("a configuration that is not UTF-8 is refused in line %d (%#)", async (line, bytes) => {
+  expect(await dataDirIn(bytes)).toBe(`a.toml: line ${line}: the text is not UTF-8; save the file as UTF-8`)
 })
 
 test("~ is the home directory, unless a release has made a directory with that name", () => {

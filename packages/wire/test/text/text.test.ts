@@ -13,21 +13,22 @@ import {
 // The code units of Ċ and ഊ have the bytes of LF and CR.
 const lines = ["Müller\t1", "", "😀 Ċ ഊ \u0085 \ufffd", "last"]
 const utf16 = (text: string) => Buffer.from(text, "utf16le")
-const encodings = {
-  "UTF-8": (text: string) => Buffer.from(text),
-  "UTF-8 with a byte order mark": (text: string) => Buffer.from(`\ufeff${text}`),
-  "UTF-16LE": (text: string) => utf16(`\ufeff${text}`),
-  "UTF-16BE": (text: string) => utf16(`\ufeff${text}`).swap16()
-}
+const encodings = [
+  ["utf-8", "without", (text: string) => Buffer.from(text)],
+  ["utf-8", "with", (text: string) => Buffer.from(`\ufeff${text}`)],
+  ["utf-16le", "without", utf16],
+  ["utf-16le", "with", (text: string) => utf16(`\ufeff${text}`)],
+  ["utf-16be", "with", (text: string) => utf16(`\ufeff${text}`).swap16()]
+] as const
 
-test.each(Object.entries(encodings))(
-  "%s has the same lines with each line end, in chunks of each size",
-  (_, encode) => {
+test.each(encodings)(
+  "%s %s a byte order mark has the same lines with each line end, in chunks of each size",
+  (encoding, _, encode) => {
     for (const end of ["\n", "\r\n", "\r"]) {
       for (const last of ["", end, `${end}\x1a`]) {
         const bytes = encode(lines.join(end) + last)
         for (let size = 1; size <= bytes.length; size++) {
-          const reader = new TextReader()
+          const reader = new TextReader({ encoding })
           const found = []
           for (let at = 0; at < bytes.length; at += size) found.push(...reader.push(bytes.subarray(at, at + size)))
           expect([...found, ...reader.end()]).toEqual(lines)
@@ -44,15 +45,46 @@ test("short files, mixed line ends, and files that were joined", () => {
 })
 
 test.each([
-  ["line 2: the text is not UTF-8 at column 2; save it as UTF-8", Buffer.from("a\r\nMüller", "latin1")],
-  ["line 1: the text looks like UTF-16 without a byte order mark", utf16("a\t1")],
-  ["line 2: the text is not valid UTF-16", utf16("\ufeffa\nb").subarray(0, -1)],
-  ["line 1: the text is not valid UTF-16", utf16("\ufeffa\ud800\n")],
-  ["the file is UTF-32", Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0])],
-  ["compressed with gzip", Bun.gzipSync("a\t1")],
-  ["a zip archive or a workbook", Buffer.from("PK\x03\x04")]
-])("refused: %s", (message, bytes) => {
-  expect(() => linesOfFile(bytes)).toThrow(message)
+  ["utf-8", 2, Buffer.from("a\r\nMüller", "latin1")],
+  ["utf-8", 3, Buffer.from("a\rb\r\xc3", "latin1")],
+  ["utf-8", 1, utf16("a\t1")],
+  ["utf-8", 1, utf16("a\t1").swap16()],
+  ["utf-8", 1, utf16("\ufeffa\t1")],
+  ["utf-8", 1, Bun.gzipSync("a\t1")],
+  ["windows-1252", 1, utf16("\ufeffa\t1")],
+  ["utf-16le", 1, utf16("\ufeffa\t1").swap16()],
+  ["utf-16le", 2, utf16("\ufeffa\nb").subarray(0, -1)],
+  ["utf-16le", 3, utf16("\ufeffa\r\nb\n\udc00\n")],
+  ["utf-16le", 1, Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0])]
+])("other bytes than %s are refused in line %d, after the earlier lines (%#)", (encoding, line, bytes) => {
+  for (let size = 1; size <= bytes.length; size++) {
+    const reader = new TextReader({ encoding })
+    const read = () => {
+      for (let at = 0; at < bytes.length; at += size) Array.from(reader.push(bytes.subarray(at, at + size)))
+      Array.from(reader.end())
+    }
+    expect(read).toThrow(
+      `line ${line}: the text is not ${encoding.toUpperCase()}; name the file's encoding with --encoding`
+    )
+    expect(reader.line).toBe(line - 1)
+  }
+})
+
+test("a file that must be UTF-8 is refused without the advice of a flag", () => {
+  expect(() => textOfFile(utf16("\ufeffa"))).toThrow("line 1: the text is not UTF-8; save the file as UTF-8")
+})
+
+test("UTF-16 is refused although its first line is valid UTF-8 without a zero", () => {
+  const bytes = utf16("имя\nАда")
+  for (let cut = 0; cut < bytes.length; cut++) {
+    const reader = new TextReader()
+    expect(() => [...reader.push(bytes.subarray(0, cut)), ...reader.push(bytes.subarray(cut))]).toThrow("not UTF-8")
+  }
+})
+
+test("zeros are text after the first line, and windows-1252 is not Latin-1", () => {
+  expect(linesOfFile(Buffer.from("a\nb\0\n\0c"))).toEqual(["a", "b\0", "\0c"])
+  expect(linesOfFile(Uint8Array.of(0x80, 0xc5), { encoding: "windows-1252" })).toEqual(["€Å"])
 })
 
 test("control characters and those for the direction of writing are escaped, in a form that is read as the same key", () => {

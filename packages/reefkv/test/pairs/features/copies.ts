@@ -103,6 +103,7 @@ export const copies: Features = {
             collection: side.shared.name,
             format: "jsonl",
             types: new Map(),
+            encoding: "utf-8",
             ignoreUnknown: false,
             overwrite: true,
             fromLine: 1,
