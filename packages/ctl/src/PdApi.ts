@@ -160,9 +160,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     const said = typeof body === "string" ? body : `status ${status}`
     if (status === 503) return yield* unanswered(said)
     return yield* new CtlError({
-      message: isUnknownPath(said)
-        ? "the scheduler leader runs alone, or runs an earlier release: upgrade all nodes first, or use `ctl remove-store`"
-        : said
+      message: isUnknownPath(said) ? "the scheduler leader runs alone: use `ctl remove-store`" : said
     })
   })
 
@@ -217,6 +215,8 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
     removeStore: (id: number) => change("DELETE", `/store/${id}`),
     /** Removes a lost store from the cluster at once, even if it still has replicas. */
     buryStore: (id: number) => change("DELETE", `/store/${id}?force=true`),
+    /** Also makes a tombstone for a store of which the scheduler knows nothing, so that the store can never join. */
+    buryEvenUnknownStore: (id: number) => change("DELETE", `/store/${id}?force=true&unknown=true`),
     /** Sets labels of a store. A label with an empty value is removed. */
     setLabels: (id: number, labels: Readonly<Record<string, string>>) => change("POST", `/store/${id}/label`, labels),
     keepStore: (id: number) => change("POST", `/store/${id}/state?state=Up`),

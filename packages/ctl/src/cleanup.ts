@@ -5,7 +5,7 @@ import type { pdpb } from "@reefkv/wire"
 import type { ClusterHealth } from "./pdFormats.ts"
 
 type StoresCleanup = NonNullable<ClusterHealth["cleanup"]>
-/** The figures of the stores are absent if they run an earlier release, and `expired_rows` if it could not be counted. */
+/** The figures of the stores are absent if no store reports them, and `expired_rows` if it could not be counted. */
 export type Cleanup = Partial<StoresCleanup> & { readonly expired_rows?: number }
 
 /** Below these sizes the cleanup takes a moment, and the line would only distract. */

@@ -40,9 +40,9 @@ export const PdStore = Schema.Struct({
     /** ReefKV stores send their release in this field. */
     git_hash: Schema.optional(Schema.String),
     status_address: Schema.optional(Schema.String),
-    /** The address of the node that the store is part of. PD and earlier releases have no such field. */
+    /** The address of the node that the store is part of. PD has no such field. */
     node_address: Schema.optional(Schema.String),
-    /** The store's storage engine. Absent if the store or the scheduler is TiKV, PD or an earlier release. */
+    /** The store's storage engine. Absent if the store or the scheduler is TiKV or PD. */
     engine: Schema.optional(Schema.String),
     state_name: Schema.String,
     labels: Schema.optional(Schema.NullOr(Schema.Array(Schema.Struct({ key: Schema.String, value: Schema.String }))))
@@ -108,12 +108,12 @@ export const Readiness = Schema.Struct({ ready: Schema.Boolean, reasons: Schema.
 export const ClusterHealth = Schema.Struct({
   cluster_id: Schema.String,
   is_well: Schema.Boolean,
-  /** Earlier releases send neither this field nor `is_on_one_machine`. */
+  /** Under PD, pdHealth.ts leaves out this field and `is_on_one_machine`. */
   is_fragile: Schema.optional(Schema.Boolean),
   is_on_one_machine: Schema.optional(Schema.Boolean),
   problems: Schema.Array(
     Schema.Struct({
-      kind: Schema.optional(Schema.String),
+      kind: Schema.String,
       machine: Schema.optional(Schema.String),
       change: Schema.optional(Schema.String),
       related_kinds: Schema.optional(Schema.Array(Schema.String)),
@@ -124,15 +124,12 @@ export const ClusterHealth = Schema.Struct({
       region_ids: Schema.Array(Schema.Number)
     })
   ),
-  /** Earlier releases have no such field. */
-  schedulers: Schema.optional(
-    Schema.Array(
-      Schema.Struct({ name: Schema.String, address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })
-    )
+  schedulers: Schema.Array(
+    Schema.Struct({ name: Schema.String, address: Schema.String, role: Schema.String, is_silent: Schema.Boolean })
   ),
-  /** Earlier releases have no such field. `parseBackupReport` reads its elements. */
-  backups: Schema.optional(Schema.Array(Schema.Unknown)),
-  /** The sums over the stores that report their cleanup. Stores of earlier releases do not. */
+  /** `parseBackupReport` reads its elements. */
+  backups: Schema.Array(Schema.Unknown),
+  /** The sums over the stores that report their cleanup. Absent if none does. */
   cleanup: Schema.optional(
     Schema.Struct({
       gc_keys: Schema.Number,
@@ -142,7 +139,7 @@ export const ClusterHealth = Schema.Struct({
       file_bytes: Schema.Number
     })
   ),
-  /** Absent if no balancer is paused, and in earlier releases. */
+  /** Absent if no balancer is paused. */
   paused_balancers: Schema.optional(Schema.Array(Schema.String)),
   stores: Schema.Struct({
     count: Schema.Number,
@@ -158,7 +155,7 @@ export const ClusterHealth = Schema.Struct({
     keys: Schema.Number,
     operators: Schema.Number
   }),
-  /** Releases before 0.12 have no such field. */
+  /** Absent under PD. */
   replication: Schema.optional(
     Schema.Struct({
       replicas: Schema.Number,
@@ -172,5 +169,5 @@ export const ClusterHealth = Schema.Struct({
 })
 export type ClusterHealth = typeof ClusterHealth.Type
 
-/** PD and earlier releases have no `mode`. */
+/** PD has no `mode`. */
 export const GcMode = Schema.Struct({ mode: Schema.optional(Schema.String) })

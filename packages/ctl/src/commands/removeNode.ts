@@ -78,7 +78,7 @@ export const awaitNodeRemoved = Effect.fnUntraced(function* (api: PdApi, first: 
 })
 
 export const removedNodeText = (address: string): string =>
-  `node ${address} is removed, and exits automatically unless it runs an earlier release: stop and disable its service, and delete its data directory`
+  `node ${address} is removed, and exits automatically: stop and disable its service, and delete its data directory`
 
 export const removeNode = Command.make(
   "remove-node",

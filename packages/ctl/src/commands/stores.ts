@@ -9,6 +9,7 @@ import { switchFlag } from "../flags.ts"
 import { Progress } from "../Progress.ts"
 import type { PdStore } from "../pdFormats.ts"
 import { accessOverNetwork } from "../recovery/overNetwork.ts"
+import { allKeys, without } from "../recovery/ranges.ts"
 import { checkFailed } from "../recovery/situation.ts"
 import { clusterHealth, pdApi, print } from "../root.ts"
 import { table } from "../table.ts"
@@ -53,17 +54,7 @@ const show = (stores: ReadonlyArray<PdStore>): string => {
   )
 }
 
-/**
- * Returns the problems that report a lost quorum. Older releases send no `kind`; in those, a lost quorum is the only
- * critical problem that lists regions.
- */
-const lostQuorums = Effect.gen(function* () {
-  const { problems } = yield* clusterHealth
-  return problems.filter(
-    ({ kind = "no-quorum", region_ids, severity }) =>
-      kind === "no-quorum" && severity === "critical" && region_ids.length > 0
-  )
-})
+const lostQuorums = Effect.map(clusterHealth, ({ problems }) => problems.filter(({ kind }) => kind === "no-quorum"))
 
 export const stores = Command.make(
   "stores",
@@ -145,13 +136,25 @@ const removeLost = Effect.fnUntraced(function* (id: number) {
 })
 
 /**
- * True if a store has replicas but has not registered with the scheduler since the scheduler was rebuilt with
- * `--recovery.cluster-id`.
+ * Removes a store that has not registered with the scheduler since the scheduler was rebuilt with
+ * `--recovery.cluster-id`. Does nothing for an id that no region lists, unless regions are missing.
  */
-const hasNotJoined = Effect.fnUntraced(function* (id: number) {
-  const api = yield* pdApi
-  if (!(yield* api.isUnknownStore(id))) return false
-  return (yield* api.regions).some(({ peers }) => peers.some(({ store_id }) => store_id === id))
+const removeNotJoined = Effect.fnUntraced(function* (id: number, isLost: boolean) {
+  const regions = yield* (yield* pdApi).regions
+  const isListed = regions.some(({ peers }) => peers.some(({ store_id }) => store_id === id))
+  if (isListed && !isLost) {
+    return yield* new CtlError({
+      message: `store ${id} has replicas, but has not joined this scheduler: start it, or add --lost if its data is lost`
+    })
+  }
+  // Only a leader reports a region, so a rebuilt scheduler lacks exactly the regions that may need this store.
+  const reported = regions.map(({ end_key, start_key }) => ({ start: start_key, end: end_key }))
+  if (isLost && without(allKeys, reported).length > 0) {
+    return yield* new CtlError({
+      message: `store ${id} has not joined this scheduler, and some regions have not reported, so they may have no quorum without it: start all stores that are not lost, or see \`ctl unsafe remove-failed-stores\``
+    })
+  }
+  if (isListed) yield* removeLost(id)
 })
 
 export const removeStore = Command.make(
@@ -166,14 +169,7 @@ export const removeStore = Command.make(
   },
   Effect.fnUntraced(function* ({ id, lost, noWait }) {
     const api = yield* pdApi
-    if (yield* hasNotJoined(id)) {
-      if (!lost) {
-        return yield* new CtlError({
-          message: `store ${id} has replicas, but has not joined this scheduler: start it, or add --lost if its data is lost`
-        })
-      }
-      yield* removeLost(id)
-    }
+    if (yield* api.isUnknownStore(id)) yield* removeNotJoined(id, lost)
     const { status, store } = yield* api.store(id)
     const node = store.node_address
     // Removing a node's last store removes the node too. The node must keep running until it has left the scheduler

@@ -30,12 +30,12 @@ export const Replica = Schema.Struct({
   /** The first entry of the log has the index after this one. */
   truncated_index: Schema.Number,
   damage: Schema.NullOr(Schema.String),
-  /** True if the replica is damaged, but votes. Stores of 0.12 send neither this field nor the next two. */
-  is_voting: Schema.optional(Schema.Boolean),
+  /** True if the replica is damaged, but votes. */
+  is_voting: Schema.Boolean,
   /** Why some rows are wrong or unreadable, if the replica keeps running with them. */
-  mismatch: Schema.optional(Schema.NullOr(Schema.String)),
+  mismatch: Schema.NullOr(Schema.String),
   /** The target region, while the replica is the frozen source of a merge. */
-  merging_into: Schema.optional(Schema.NullOr(Schema.Number)),
+  merging_into: Schema.NullOr(Schema.Number),
   /** The last consistency check of this replica. */
   checked: Schema.NullOr(Schema.Struct({ index: Schema.Number, hash: Schema.String })),
   approximate_bytes: Schema.Number,
@@ -83,6 +83,9 @@ export const replicaOf = ({ region, ...status }: RegionStatus): LedReplica => {
     last_term: status.lastTerm,
     truncated_index: status.truncatedIndex,
     damage: status.damage ?? null,
+    is_voting: status.isVoting ?? false,
+    mismatch: status.mismatch ?? null,
+    merging_into: status.mergingInto ?? null,
     checked: null,
     approximate_bytes: status.approximateBytes,
     approximate_keys: status.approximateKeys,

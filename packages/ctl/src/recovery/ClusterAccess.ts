@@ -12,7 +12,7 @@ export interface ClusterAccess {
   /** Any store, also a removed one. Fails if the scheduler does not know it. */
   readonly store: (id: number) => Effect.Effect<PdStore, CtlError>
   readonly isUnknownStore: (id: number) => Effect.Effect<boolean, CtlError>
-  /** Makes the store a tombstone. */
+  /** Makes the store a tombstone, even if the scheduler does not know it. */
   readonly buryStore: (id: number) => Effect.Effect<unknown, CtlError>
   /** The regions as their leaders last reported them to the scheduler. */
   readonly regions: Effect.Effect<ReadonlyArray<PdRegion>, CtlError>

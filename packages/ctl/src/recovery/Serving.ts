@@ -1,6 +1,6 @@
 /**
  * Proves that keys are served. For each of the scheduler's regions it sends the leader a read without keys. A leader
- * answers that only with a lease or after a quorum has confirmed it, and stores of every release know the request.
+ * answers that only with a lease or after a quorum has confirmed it.
  */
 import { kvrpcpb, metapb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -3,7 +3,9 @@
 import { plural } from "@reefkv/backup/internal/data"
 import { showEnd, showStart } from "../keys.ts"
 import { table } from "../table.ts"
-import type { Lost, Plan, Stranded } from "./plan.ts"
+import { unrecordedText } from "./confirmation.ts"
+import type { Lost, Stranded } from "./plan.ts"
+import type { DryRun } from "./removeFailedStores.ts"
 
 /** Longer lists are truncated in the table. `--json` prints all rows. */
 const ROWS_MAX = 100
@@ -34,10 +36,24 @@ export const strandedText = (stranded: ReadonlyArray<Stranded>): string =>
     )
   ].join("\n")
 
-export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept, lost, stranded }: Plan): string => {
+export const unrecordedLines = (
+  { lost, stranded }: Pick<DryRun, "lost" | "stranded">,
+  askedStoreIds: ReadonlyArray<number>
+): ReadonlyArray<string> => {
+  const text = unrecordedText([...lost, ...stranded], askedStoreIds)
+  return text === undefined ? [] : [`${text}.`]
+}
+
+export const describePlan = (failed: ReadonlyArray<number>, plan: DryRun): string => {
+  const { askedStoreIds, healthyCount, kept, lost, stranded, unknownStoreIds } = plan
   const stores = failed.length === 1 ? `Store ${failed[0]}` : `Stores ${failed.join(", ")}`
   return [
     `${stores} would be removed permanently. Delete their data: they must never run again.`,
+    ...(unknownStoreIds.length === 0
+      ? []
+      : [
+          `The scheduler does not know store ${unknownStoreIds.join(", ")}, so it may not know other stores either. Start every store that is not lost (joined: ${askedStoreIds.join(", ")}): a store that joins after the recovery can lose its data.`
+        ]),
     "",
     "What may be lost:",
     "- Writes that only these stores had, even if they were acknowledged to clients.",
@@ -71,6 +87,7 @@ export const describePlan = (failed: ReadonlyArray<number>, { healthyCount, kept
       : [
           `No replica is left of ${plural(lost.length, "region")}. The data is lost; --create-empty makes empty regions for these keys:`,
           lostText(lost)
-        ])
+        ]),
+    ...unrecordedLines(plan, askedStoreIds)
   ].join("\n")
 }

@@ -28,7 +28,7 @@ export const accessOverNetwork = Effect.gen(function* () {
     stores: api.stores,
     store: api.store,
     isUnknownStore: api.isUnknownStore,
-    buryStore: api.buryStore,
+    buryStore: api.buryEvenUnknownStore,
     regions: api.regions,
     answers: (one) =>
       Effect.option(askStore(one, "/status", Status)).pipe(

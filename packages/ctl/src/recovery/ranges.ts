@@ -34,9 +34,6 @@ export const common = (a: HexRange, b: HexRange): HexRange => ({
   end: laterEnd(a.end, b.end) === a.end ? b.end : a.end
 })
 
-export const contains = (outer: HexRange, inner: HexRange): boolean =>
-  outer.start <= inner.start && laterEnd(outer.end, inner.end) === outer.end
-
 /**
  * Returns a search for the ranges that overlap a given one, from left to right. Comparing every region with every other
  * would take minutes in a large cluster.

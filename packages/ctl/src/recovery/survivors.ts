@@ -10,13 +10,8 @@ export interface OnStore {
 
 type Member = Replica["peers"][number]
 
-/** True for a member whose store has not failed, but whose replica could not be looked at. */
-export type IsUnseen = (member: Member) => boolean
-
 export const isIntact = ({ replica }: OnStore): boolean => replica.damage === null
-export const isHalted = (one: OnStore): boolean => !isIntact(one) && one.replica.is_voting !== true
-/** Stores of 0.12 can neither cut nor discard a replica. They do not send `is_voting` either. */
-export const canCut = ({ replica }: OnStore): boolean => replica.is_voting !== undefined
+export const isHalted = (one: OnStore): boolean => !isIntact(one) && !one.replica.is_voting
 
 const isVoter = ({ replica: { peer_id, peers } }: OnStore): boolean =>
   peers.some(({ id, role }) => id === peer_id && role !== metapb.PeerRole.Learner)
@@ -26,36 +21,32 @@ const compareLogs = ({ replica: a }: OnStore, { replica: b }: OnStore): number =
   a.last_term - b.last_term || a.last_index - b.last_index
 
 /** The members that would not vote for `candidate`: their replica is missing or halted, or its log is further ahead. */
-export const unusableFor = (
-  candidate: OnStore,
-  survivors: ReadonlyArray<OnStore>,
-  isUnseen: IsUnseen
-): ReadonlyArray<Member> =>
+export const unusableFor = (candidate: OnStore, survivors: ReadonlyArray<OnStore>): ReadonlyArray<Member> =>
   candidate.replica.peers.filter((member) => {
     // A learner never campaigns, so the voters that it lists may be stuck with an older configuration.
     if (!isVoter(candidate)) return member.id !== candidate.replica.peer_id
     const voter = survivors.find(({ replica }) => replica.peer_id === member.id)
-    return voter === undefined ? !isUnseen(member) : isHalted(voter) || compareLogs(voter, candidate) > 0
+    return voter === undefined || isHalted(voter) || compareLogs(voter, candidate) > 0
   })
 
 /**
  * True if a survivor leads, or can win an election. A replica campaigns with the members that it has applied, so a
  * newer list that a dead leader has reported to the scheduler does not count.
  */
-export const canElect = (survivors: ReadonlyArray<OnStore>, isUnseen: IsUnseen): boolean =>
+export const canElect = (survivors: ReadonlyArray<OnStore>): boolean =>
   // Damaged replicas that vote can elect each other, but none of them serves.
-  survivors.some((one) => isIntact(one) || one.replica.peers.some(isUnseen)) &&
+  survivors.some(isIntact) &&
   survivors.some((candidate) => {
     const { peers, role } = candidate.replica
     if (role === "leader") return true
     if (!isVoter(candidate)) return false
-    const unusable = unusableFor(candidate, survivors, isUnseen)
+    const unusable = unusableFor(candidate, survivors)
     return !isHalted(candidate) && isQuorum(confStateOf({ peers }), (id) => !unusable.some((one) => one.id === id))
   })
 
 /** Breaks ties by something that cannot change. A late request for one replica must not meet a new plan for another. */
 const byLog = (a: OnStore, b: OnStore): number => compareLogs(b, a) || a.storeId - b.storeId
-const hasWrongRows = ({ replica }: OnStore): boolean => (replica.mismatch ?? null) !== null
+const hasWrongRows = ({ replica }: OnStore): boolean => replica.mismatch !== null
 
 /**
  * The replicas from which the region may continue, best first. The most up-to-date log has every committed entry that

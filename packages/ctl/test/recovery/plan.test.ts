@@ -46,6 +46,9 @@ const replica = (
     last_term: last[0],
     truncated_index: 5,
     damage,
+    is_voting: false,
+    mismatch: null,
+    merging_into: null,
     checked: null,
     approximate_bytes: 0,
     approximate_keys: 0
@@ -55,7 +58,11 @@ const replica = (
 
 describe("quorum", () => {
   const isKept = (members: Members) =>
-    planRecovery(failed, [known(members)], [replica(1, members, [7, 9])]).kept.length > 0
+    planRecovery(
+      failed,
+      [known(members)],
+      members.flatMap(([id]) => (failed.has(id) ? [] : replica(id, members, [7, 9])))
+    ).kept.length > 0
 
   test.each([
     [[[1], [2], [4]], false],
@@ -107,10 +114,9 @@ test("keys without a replica are lost; a healthy region keeps its keys from an o
   ]
   // Store 3 still has a replica of region 2 from before a split that gave `6D` and above to region 1.
   const old = replica(3, [[3], [4], [5]], [6, 9], { id: 2, range: ["", ""], epoch: [1, 3] })
-  const { healthyCount, kept, lost } = planRecovery(failed, regions, [
-    old,
-    replica(1, well!, [7, 9], { range: ["6D", ""], epoch: [2, 9] })
-  ])
-  expect([healthyCount, kept]).toEqual([1, []])
-  expect(lost).toEqual([{ regionId: 2, start: "", end: "6D", version: 3 }])
+  const healthy = [1, 2].map((id) => replica(id, well!, [7, 9], { range: ["6D", ""], epoch: [2, 9] }))
+  const { healthyCount, kept, lost } = planRecovery(failed, regions, [old, ...healthy])
+  expect([healthyCount, lost]).toEqual([1, []])
+  expect(kept).toMatchObject([{ regionId: 2, storeId: 3, start: "", end: "6D" }])
+  expect(planRecovery(failed, regions, healthy).lost).toEqual([{ regionId: 2, start: "", end: "6D", version: 3 }])
 })

@@ -16,10 +16,9 @@ interface Shape extends HexRange {
   readonly storeId: number
   readonly version: number
   readonly isHalted: boolean
-  readonly isOfOldStore: boolean
 }
 
-const replicaOf = ({ end, id, isHalted, isOfOldStore, start, storeId, version }: Shape): OnStore => ({
+const replicaOf = ({ end, id, isHalted, start, storeId, version }: Shape): OnStore => ({
   storeId,
   replica: {
     id,
@@ -37,7 +36,9 @@ const replicaOf = ({ end, id, isHalted, isOfOldStore, start, storeId, version }:
     last_term: 6,
     truncated_index: 5,
     damage: isHalted ? "broken" : null,
-    ...(isOfOldStore ? {} : { is_voting: false }),
+    is_voting: false,
+    mismatch: null,
+    merging_into: null,
     checked: null,
     approximate_bytes: 0,
     approximate_keys: 0
@@ -53,25 +54,20 @@ test("the search for overlaps finds what comparing all ranges finds", () => {
 })
 
 test("every key is kept, stranded or lost exactly once, and lost only if no survivor has it", () => {
-  const shapes = fc.array(fc.tuple(ranges, fc.integer({ min: 1, max: 4 }), fc.boolean(), fc.boolean()), {
+  const shapes = fc.array(fc.tuple(ranges, fc.integer({ min: 1, max: 4 }), fc.boolean()), {
     maxLength: 5
   })
   fc.assert(
     fc.property(shapes, (drawn) => {
-      const held = drawn.map(([range, version, isHalted, isOfOldStore], i): Shape => {
-        return { ...range, id: i + 1, storeId: i + 6, version, isHalted, isOfOldStore }
+      const held = drawn.map(([range, version, isHalted], i): Shape => {
+        return { ...range, id: i + 1, storeId: i + 6, version, isHalted }
       })
       const { kept, lost, stranded } = planRecovery(new Set([4, 5]), [], held.map(replicaOf))
       for (const key of bounds) {
         expect(having<HexRange>([...kept, ...lost, ...stranded], key)).toHaveLength(1)
         expect(having(lost, key).length === 1).toBe(having(held, key).length === 0)
       }
-      // A store of 0.12 ignores the range of the request, and would keep all keys of its replica.
-      for (const { end, regionId, start } of kept) {
-        const shape = held[regionId - 1]!
-        expect(shape.isHalted).toBe(false)
-        if (shape.isOfOldStore) expect({ start, end }).toEqual({ start: shape.start, end: shape.end })
-      }
+      for (const { regionId } of kept) expect(held[regionId - 1]!.isHalted).toBe(false)
     })
   )
 })
@@ -83,8 +79,7 @@ test("a learner that is ahead of voters which cannot elect is kept, and calls th
     start: "",
     end: "",
     version: 1,
-    isHalted: false,
-    isOfOldStore: false
+    isHalted: false
   })
   const member = (store_id: number, role: number) => ({ id: 10 + store_id, store_id, role })
   const [voter, learner, incoming, demoting] = [0, 1, 2, 3]

@@ -16,7 +16,9 @@ const replicaOn = (storeId, id, [start_key, end_key], version, memberStoreIds) =
     last_term: 6,
     last_index: 9,
     damage: null,
-    is_voting: false
+    is_voting: false,
+    mismatch: null,
+    merging_into: null
   }
 })
 

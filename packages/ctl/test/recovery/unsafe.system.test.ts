@@ -1,5 +1,6 @@
 /** Two of three stores are lost for good, under load. Every acknowledged write of the third one is there afterwards. */
 import { expect, test } from "bun:test"
+import { rmSync } from "node:fs"
 import { connect } from "@reefkv/client"
 import { awaitCondition, awaitReplicated, startCluster, storeRegions } from "@reefkv/process/testing"
 import { jsonAt, runAt } from "../support/runCtl.ts"
@@ -104,4 +105,35 @@ test("keys without any replica are named, and get an empty region only on reques
   expect(await remove("--accept-loss", "--create-empty")).toContain("1 recreated without data")
   expect(await runAt(pd, "get", "a")).toBe("CtlError: there is no value for a")
   expect(await runAt(pd, "put", "a", "2")).toEqual(["stored"])
+}, 120_000)
+
+test("a cluster goes on after the loss of its scheduler and two stores, and refuses a lost store that returns", async () => {
+  await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
+  const { scheduler } = cluster
+  const pd = scheduler.address
+  const [survivor, second, third] = cluster.stores
+  if (survivor === undefined || second === undefined || third === undefined) throw new Error("too few stores")
+  await runAt(pd, "put", "greeting", "hello")
+  await awaitReplicated(cluster.stores)
+  const [, clusterId = ""] = await survivor.process.waitForLine(/of cluster (\d+)/)
+  await Promise.all([scheduler, survivor, second, third].map((member) => member.kill()))
+  rmSync(scheduler.directory, { recursive: true })
+  await scheduler.restart({ "recovery.cluster-id": clusterId })
+  await survivor.restart()
+
+  const ids = [`${second.storeId}`, `${third.storeId}`] as const
+  const remove = async (...args: ReadonlyArray<string>) =>
+    String(await runAt(pd, "unsafe", "remove-failed-stores", ...args, "--accept-loss"))
+  expect(await runAt(pd, "remove-store", ids[0], "--lost")).toContain("some regions have not reported")
+  expect(await remove(ids[0])).toContain(`store ${ids[1]} has replicas, but has not joined`)
+  expect(await remove(...ids, "999")).toContain("knows store 999: check the id")
+  // The scheduler could give this id to a new store.
+  expect(await remove(`${2 ** 50}`, ...ids, "--confirm-stores")).toContain("not found")
+  expect(await runAt(pd, "store", ids[0])).toContain("not found")
+
+  expect(await remove(...ids)).toContain("All keys can be read and written again")
+  expect(await remove(...ids)).toContain("0 regions recovered")
+  expect(await runAt(pd, "put", "greeting", "again")).toEqual(["stored"])
+  await expect(second.restart()).rejects.toThrow(/tombstone/)
+  expect(await runAt(pd, "get", "greeting")).toEqual(["again"])
 }, 120_000)

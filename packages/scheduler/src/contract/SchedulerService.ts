@@ -248,11 +248,12 @@ export interface SchedulerServiceShape extends Records {
    * `force` it becomes a tombstone at once.
    *
    * The request is refused if fewer than `maxReplicas` stores would be left. If the store belongs to a node and
-   * `acceptsFewerReplicas` is set, one remaining store is enough.
+   * `acceptsFewerReplicas` is set, one remaining store is enough. With `force` and `acceptsUnknown`, even a store that
+   * has not registered and that no region lists becomes a tombstone.
    */
   removeStore(
     storeId: StoreId,
-    options: { readonly force: boolean; readonly acceptsFewerReplicas?: boolean }
+    options: { readonly force: boolean; readonly acceptsFewerReplicas?: boolean; readonly acceptsUnknown?: boolean }
   ): Effect.Effect<void, SchedulerError>
   /** Offline → Up. Rejected for a tombstone. */
   cancelRemoveStore(storeId: StoreId): Effect.Effect<void, SchedulerError>

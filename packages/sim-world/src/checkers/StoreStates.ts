@@ -26,6 +26,11 @@ export class StoreStates implements Checker {
     return state !== undefined && state !== StoreState.Up
   }
 
+  /** Call this when the scheduler loses its data, because all stores then join again. */
+  forget(): void {
+    this.states.clear()
+  }
+
   onSchedulerEvent(event: SchedulerEvent): void {
     if (event.type === "StoreJoined") {
       if (this.states.has(event.storeId)) this.world.fail(`store ${event.storeId} joins a second time`)

@@ -33,6 +33,7 @@ export class SimScheduler implements Schedulers {
   readonly endpoints: ReadonlyArray<Host>
   readonly clusterId = simClusterId
   service: SchedulerServiceShape | undefined
+  private isRecovery = false
   private readonly env: SchedulerEnvironment
 
   constructor(env: SchedulerEnvironment) {
@@ -54,6 +55,13 @@ export class SimScheduler implements Schedulers {
       },
       onFailure: (cause) => env.world.fail(`the scheduler does not start: ${describe(cause)}`)
     })
+  }
+  /** Replaces the scheduler by one with an empty directory and `--recovery.cluster-id`. */
+  startWithoutData(): void {
+    this.kill(false)
+    this.disk.replace()
+    this.isRecovery = true
+    this.start()
   }
   kill(power: boolean): void {
     if (this.host.phase === "down") return
@@ -80,11 +88,11 @@ export class SimScheduler implements Schedulers {
   }
 
   private program(): Effect.Effect<Started, unknown, Scope.Scope> {
-    const { env, host, disk } = this
+    const { env, host, disk, isRecovery } = this
     return Effect.gen(function* () {
       const { engine } = yield* disk.open(host)
       const member = { name: host.name, clientUrls: [`http://${pdAddressOf(host)}`], peerUrls: [] }
-      const service = yield* makeScheduler({ config: env.config, clusterId: simClusterId, member }).pipe(
+      const service = yield* makeScheduler({ config: env.config, clusterId: simClusterId, isRecovery, member }).pipe(
         Effect.provideService(MachineTime, machineTime),
         Effect.provide(layerNotices()),
         Effect.provideContext(

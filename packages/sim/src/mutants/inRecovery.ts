@@ -3,10 +3,18 @@ import type { MutantsByName } from "./Mutant.ts"
 
 export const inRecovery: MutantsByName = {
   "recovery-counts-removed-stores": {
-    what: "the plan counts a member on a store that was removed earlier as a vote",
+    what: "the command waits for a store that was removed earlier",
     workload: "scenario/lost-quorum/removed-store",
     in: "readSituation",
-    from: 'if ((yield* access.store(id)).store.state_name === "Tombstone") gone.add(id)'
+    from: 'found.store.state_name === "Tombstone"',
+    to: "false"
+  },
+  "recovery-skips-stores-that-have-not-joined": {
+    what: "after the loss of the scheduler, a region is forced although its other voters have only not joined yet",
+    workload: "recovery",
+    in: "readSituation",
+    from: "unknown.length > 0",
+    to: "false"
   },
   "recovery-counts-halted-replicas": {
     what: "the plan counts a halted replica as a vote",
@@ -66,7 +74,8 @@ export const inRecovery: MutantsByName = {
     what: "the plan drops a replica whose old range overlaps a newer region",
     workload: "scenario/lost-quorum/missed-split",
     in: "grant",
-    from: "canCut(one) ||"
+    from: "choice === undefined",
+    to: "choice === undefined || without(choice, [range]).length > 0"
   },
   "recovery-prefers-older-regions": {
     what: "the leftover of a merged region takes keys from the region that it has merged into",
@@ -118,8 +127,7 @@ export const inRecovery: MutantsByName = {
     what: "a region counts as healthy although all its survivors are damaged, and none of them serves",
     workload: "scenario/lost-quorum/only-damaged-voters",
     in: "canElect",
-    from: "isIntact(one) ||",
-    to: "true ||"
+    from: "survivors.some(isIntact) &&"
   },
   "recovery-succeeds-unseen": {
     what: "the command reports success although a region answers no read",

@@ -26,6 +26,16 @@ test("deploys lose no write unseen, also when a container sets its unsent writes
   expect(copies).toBeGreaterThan(0)
 }, 120_000)
 
+test("a recovery after the loss of the scheduler waits for late stores, and turns failed ones away", () => {
+  const unreached = new Set(["refusedForLateStores", "refusedComebacks"])
+  for (let seed = 1; seed <= 40 && unreached.size > 0; seed++) {
+    const { failure, counts } = runSeed(workloadNamed("recovery")!, seed)
+    expect(failure).toBeUndefined()
+    for (const name of unreached) if (counts[name] > 0) unreached.delete(name)
+  }
+  expect([...unreached]).toEqual([])
+}, 120_000)
+
 test.each([1, 2])(
   "standbys show whole transactions and catch up with seed %d",
   (seed) => {

@@ -39,9 +39,9 @@ export const storeRoutes = (scheduler: SchedulerServiceShape): ReadonlyArray<Rou
         return yield* refuse(410, `store ${id} is already a tombstone`)
       }
       const force = request.query.has("force") && request.query.get("force") !== "false"
-      // A store that has not joined can be removed only by force, and only if regions have peers on it.
+      // A store that has not joined can be removed only by force, and only if regions have peers on it or with `unknown`.
       if (status === undefined && !force) return yield* refuse(404, `store ${id} not found`)
-      yield* scheduler.removeStore(id, { force })
+      yield* scheduler.removeStore(id, { force, acceptsUnknown: request.query.get("unknown") === "true" })
       return json(force ? "The store is set as Tombstone." : "The store is set as Offline.")
     })
   ),

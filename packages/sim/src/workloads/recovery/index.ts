@@ -1,12 +1,14 @@
 /**
- * Destroys most voters of a region or most schedulers, and then follows docs/guide/recovery.md with the code of `ctl`.
- * The command may be killed and run again, and its requests may arrive twice. The rules:
+ * Destroys most voters of a region, and sometimes most schedulers or the only scheduler's data. It then follows
+ * docs/guide/recovery.md with the code of `ctl`. The command may be killed and run again, and its requests may arrive
+ * twice. The rules:
  *
  * - After a success, every range answers a read at once or after its leader transfer, and every key can be written.
  * - No key ever has two leaders that serve it, and no region that served at the dry run is forced.
  * - A range is called lost only if no survivor has a replica of it, and stranded only if none has a current, intact one.
  * - The dry run has named every range that loses an acknowledged write.
  * - A write that an intact replica on a survivor had applied is kept, unless the dry run called its range stranded.
+ * - The command changes nothing while a good store has not joined, and a failed store never runs again (lostScheduler.ts).
  */
 import type { RegionStatus } from "@reefkv/core"
 import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
@@ -18,6 +20,7 @@ import { calmOptions, electionMs } from "../scenarios/calm.ts"
 import { bytesOf, Steps } from "../scenarios/steps.ts"
 import { destroyStores } from "./disaster.ts"
 import { hasIntactReplica, Ledger, letters } from "./Ledger.ts"
+import { bringBack, loseScheduler } from "./lostScheduler.ts"
 import { destroy, runCommand } from "./runCommand.ts"
 import { destroySchedulers, keepAlone } from "./schedulers.ts"
 import { simAccess } from "./simAccess.ts"
@@ -146,7 +149,13 @@ const recoverStores = (
   s.until("the other stores run", () => s.stores.every((one) => !one.wanted || cluster.runningStores.includes(one)))
   const access = simAccess(s, rng.pick([0, 0.5]))
   const served = new Set(servingNow(s).values())
-  const plan = runCommand(s, dryRun(access, ids))
+  // The administrator adds `--confirm-stores` only when the command asks for it.
+  const unconfirmed = runCommand(s, Effect.result(dryRun(access, ids)))
+  const hasUnlisted = Result.isFailure(unconfirmed)
+  if (hasUnlisted) s.assert(unconfirmed.failure.message.includes("check the id"), unconfirmed.failure.message)
+  const plan = hasUnlisted ? runCommand(s, dryRun(access, ids, true)) : unconfirmed.success
+  const confirmsStores = hasUnlisted || [...plan.lost, ...plan.stranded].some(({ regionId }) => regionId === 0)
+  if (confirmsStores) run.count("confirmedStores")
   s.world.log(`dry run: ${JSON.stringify(plan)}`)
   checkPlan(s, plan)
   const damaged = plan.kept.filter(({ mismatch }) => mismatch !== undefined)
@@ -159,7 +168,7 @@ const recoverStores = (
   })
   const silentKeys = watchSilentKeys(s)
   const command = (options: Omit<RecoveryOptions, "ids">) =>
-    Effect.andThen(dryRun(access, ids), carryOutRecovery(access, { ids, ...options }))
+    carryOutRecovery(access, { ids, confirmsStores, ...options })
   const options = {
     createsEmpty: plan.lost.length + plan.stranded.length > 0,
     discardsStranded: plan.stranded.length > 0
@@ -223,7 +232,7 @@ const clearWrongRows = (s: Steps): void => {
 
 export const recovery: Workload = {
   name: "recovery",
-  what: "most stores of a region or most schedulers die during a change, and the commands of the guide recover them",
+  what: "most stores of a region die during a change, with most schedulers or the scheduler's data, and the commands of the guide recover them",
   options: (seed) => {
     const rng = new Rng(`recovery options ${seed}`)
     const maxReplicas = rng.pick([3, 3, 5])
@@ -246,12 +255,15 @@ export const recovery: Workload = {
     cluster.regions.mayBeDamaged = () => true
     watchLeases(s)
     const ledger = new Ledger(s)
-    const dead = destroyStores(s, ledger)
+    const destroyed = destroyStores(s, ledger)
     const outdated: ReadonlyArray<unknown> = [cluster.elections, cluster.regions, cluster.replicas, cluster.merges]
     cluster.checkers.splice(0, Number.POSITIVE_INFINITY, ...cluster.checkers.filter((one) => !outdated.includes(one)))
     if (cluster.group !== undefined) keepAlone(s, destroySchedulers(s, cluster.group))
+    const losesScheduler = cluster.group === undefined && s.world.rng("lost scheduler").chance(0.35)
+    const dead = losesScheduler ? loseScheduler(s) : destroyed
     if (s.rng.chance(0.7)) s.haltScheduling(false)
     recoverStores(s, ledger, dead)
+    if (losesScheduler && dead.length > 0) bringBack(s, s.rng.pick(dead))
     forgetThePast(s)
     clearWrongRows(s)
     for (const key of letters) s.put(`${key}/after`, "1")

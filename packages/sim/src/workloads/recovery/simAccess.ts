@@ -69,7 +69,7 @@ export const simAccess = (s: Steps, repeats = 0): ClusterAccess => {
     stores: Effect.map(allStores, (all) => all.filter(({ store }) => store.state_name !== "Tombstone")),
     store: (id) => Effect.flatMap(find(id), (one) => (one ? Effect.succeed(one) : unavailable(`no store ${id}`))),
     isUnknownStore: (id) => Effect.map(find(id), (one) => one === undefined),
-    buryStore: (id) => askScheduler(s, (service) => service.removeStore(id, { force: true })),
+    buryStore: (id) => askScheduler(s, (service) => service.removeStore(id, { force: true, acceptsUnknown: true })),
     regions: Effect.map(
       askScheduler(s, (service) => service.regions),
       (all) => all.map(regionJson)
