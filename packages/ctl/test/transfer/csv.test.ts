@@ -2,6 +2,7 @@ import { expect, test } from "bun:test"
 import { parse } from "csv-parse/sync"
 import fc from "fast-check"
 import { guarded, unguarded } from "../../src/transfer/csvText.ts"
+import { csvLines } from "../../src/transfer/writeCsv.ts"
 import { libraries, people, texts, tickets } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
@@ -179,4 +180,17 @@ test("an apostrophe stays in a file that is no export", async () => {
   await using files = await openFiles()
   await files.imported("people", "id,name,balance,active\n1,'-',0,true\n", csv)
   expect((await files.db.in(people).get(1)).name).toBe("'-'")
+})
+
+test("an exported first cell that begins with a zero byte is not taken for UTF-16", async () => {
+  await using files = await openFiles()
+  const file = csvLines(
+    [
+      ["name", "id"],
+      ["\0a", "1"]
+    ],
+    ","
+  )
+  expect(await files.imported("people", file, csv)).toBe(1)
+  expect(await files.db.in(people).get(1)).toEqual({ id: 1, name: "\0a" })
 })
