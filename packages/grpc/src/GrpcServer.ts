@@ -15,11 +15,11 @@ import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
 import { Calls } from "./Calls.ts"
-import { isOfDeno } from "./denoAgent.ts"
 import { ListenError } from "./GrpcStatus.ts"
 import { Http2Session } from "./http2/Http2Session.ts"
 import { kernelQueueOf } from "./kernelQueue.ts"
 import { certificateNameOf } from "./tls/certificateName.ts"
+import { isOfDeno } from "./userAgent.ts"
 
 const MIB = 1024 * 1024
 
@@ -103,7 +103,7 @@ export const makeGrpcServer = Effect.fnUntraced(function* (
   const sessions = new Map<Http2Session, Duplex>()
   /**
    * Whether a session gets a GOAWAY when the server stops. The first request decides this, because its user agent
-   * identifies Deno (denoAgent.ts). A session without any request needs no GOAWAY.
+   * identifies Deno (userAgent.ts). A session without any request needs no GOAWAY.
    */
   const getsGoAway = new WeakMap<Http2Session, boolean>()
   let onNoSession = (): void => {}

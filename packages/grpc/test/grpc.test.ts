@@ -3,6 +3,7 @@ import * as http2 from "node:http2"
 import { connect } from "node:net"
 import { health, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope, Stream } from "effect"
+import { version } from "../../../package.json"
 import { freePort } from "../../process/src/testing/freeAddresses.ts"
 import {
   type Binding,
@@ -26,6 +27,18 @@ const serve = (bindings: ReadonlyArray<Binding>, graceMs = 2_000) =>
     return { server, port, channel: yield* makeGrpcChannel(`127.0.0.1:${port}`) }
   })
 const run = <A, E>(body: Effect.Effect<A, E, Scope.Scope>) => Effect.runPromise(Effect.scoped(body))
+
+test("a channel announces its release in the user agent, before the name of grpc-js", () =>
+  run(
+    Effect.gen(function* () {
+      const echo = unary(Tikv.methods.RawGet, (_, reply, call) =>
+        reply.send(kvrpcpb.RawGetResponse.create({ error: call.metadata("user-agent") }))
+      )
+      const { channel } = yield* serve([echo])
+      const { error } = yield* channel.unary(Tikv.methods.RawGet, kvrpcpb.RawGetRequest.create())
+      expect(error).toStartWith(`reefkv/${version} grpc-node-js/`)
+    })
+  ))
 
 const rawGet = unary(Tikv.methods.RawGet, (request, reply) => {
   if (request.key.length === 0) reply.fail(GrpcCode.invalidArgument, "no key")
