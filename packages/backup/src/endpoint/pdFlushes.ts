@@ -35,7 +35,7 @@ export const requestFlush = Effect.fnUntraced(function* (pd: PdClient, { all, re
   const giveUp = Effect.fnUntraced(function* () {
     yield* records.set(name, undefined)
     const problem = (yield* all).find((report) => report.problem !== undefined)?.problem
-    const cause = problem ?? "`ctl backup --follow` is behind, follows another keyspace, or is older than 0.11"
+    const cause = problem ?? "`ctl backup --follow` is behind, or follows another keyspace"
     return yield* refused(`the changes were not sent within ${waitMsMax / 1_000} s: ${cause}`)
   })
   return yield* Effect.timeoutOrElse(answered, { duration: waitMsMax, orElse: giveUp })

@@ -10,8 +10,8 @@
  *    exists. Neither check depends on a clock. They cost one read in a poll that has found objects.
  * 2. An absent object can have been merged already. A holder leaves each object under its name for `unmergedMsMin`, so
  *    two polls that are closer together cannot miss it. After a longer time, the next poll is a listing instead of a
- *    read. Release 0.12 merges at once, so one of `pollsPerListing` polls is a listing too. A wrong guess only delays
- *    the standby, because a takeover lists the log.
+ *    read. A writer without a handover merges at once, so one of `pollsPerListing` polls is a listing too. A wrong
+ *    guess only delays the standby, because a takeover lists the log.
  */
 import { Effect, Stream } from "effect"
 import { isDamage } from "../common/BackupError.ts"

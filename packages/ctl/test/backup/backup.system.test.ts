@@ -136,9 +136,9 @@ test(
     const { backup: manifest } = JSON.parse(readFileSync(join(name, "manifest.json"), "utf8"))
     const { files, ...plan } = manifest
     const parts = files.map(({ end, kind, start }: (typeof files)[0]) => ({ end, kind, start, keys: 1 }))
-    // As after a crash: one file is complete, the next is not, and the last line was cut.
-    const lines = [{ ...plan, parts }, files[0]].map((line) => JSON.stringify(line))
-    writeFileSync(join(name, "progress.jsonl"), `${lines.join("\n")}\n{"name":"0000`)
+    // As after a crash: one file is complete, and the others are missing.
+    writeFileSync(join(name, "plan.json"), JSON.stringify({ ...plan, parts }))
+    writeFileSync(join(name, "000001.txn.done"), JSON.stringify(files[0]))
     for (const file of ["manifest.json", "000002.txn", "000003.txn"]) rmSync(join(name, file))
     expect(await runAt(source.scheduler.address, "backup", name, "--since", folder("full"))).toContain(
       "continue with the same option"
@@ -183,13 +183,28 @@ test(
     cpSync(folder("full"), name, { recursive: true })
     const { files, ...plan } = JSON.parse(readFileSync(join(name, "manifest.json"), "utf8")).backup
     const parts = files.map(({ end, kind, start }: (typeof files)[0]) => ({ end, kind, start, keys: 1 }))
-    const lines = [{ ...plan, parts }, ...files].map((line) => `${JSON.stringify(line)}\n`)
-    writeFileSync(join(name, "progress.jsonl"), lines.join(""))
+    writeFileSync(join(name, "plan.json"), JSON.stringify({ ...plan, parts }))
+    for (const file of files) writeFileSync(join(name, `${file.name}.done`), JSON.stringify(file))
     for (const file of ["manifest.json", "000002.txn"]) rmSync(join(name, file))
     writeFileSync(join(name, "000003.txn"), "REEFKV-1")
     await backup(name)
     expect(await restore("lost", "lost")).toBeArray()
     expect(await restoredIn("lost")).toEqual(await dataOf(db, plan.timestamp))
+  },
+  setupMs
+)
+
+test(
+  "an unfinished backup with progress.jsonl is refused, and stays as it is",
+  async () => {
+    const name = folder("old-format")
+    mkdirSync(name)
+    writeFileSync(join(name, "progress.jsonl"), "{}\n")
+    writeFileSync(join(name, "000001.txn"), "REEFKV-1")
+    expect(await runAt(source.scheduler.address, "backup", name)).toContain(
+      "an old format (progress.jsonl), which cannot be continued: delete it, or name a new folder"
+    )
+    expect(readdirSync(name).sort()).toEqual(["000001.txn", "progress.jsonl"])
   },
   setupMs
 )

@@ -335,7 +335,7 @@ test("a restore waits for a PD that is a little behind the backup, and refuses o
     yield* raiseTimestamps(soon)
     expect(yield* data.timestamp).toBeGreaterThan(soon)
     const { message } = yield* Effect.flip(raiseTimestamps(composeTimestamp(nowMs + 3_600_000, 0)))
-    expect(message).toContain("TiKV's PD and earlier releases of ReefKV cannot move it")
+    expect(message).toContain("TiKV's PD cannot move it")
   })
   await Effect.runPromise(Effect.scoped(story))
 })
