@@ -203,7 +203,7 @@ export class SimStore {
     return this.localTso() === undefined ? features & StoreFeature.read : features
   }
   private onRequest(request: object): void {
-    // Clients must not set `takesTimestamp` unless the store has announced the feature. An older store would ignore the
+    // Clients must not set `takesTimestamp` unless the store has announced the feature. TiKV would ignore the
     // field and commit with an outdated timestamp.
     if ("takesTimestamp" in request && request.takesTimestamp === true && !this.has(StoreFeature.commitTimestamp))
       this.env.world.fail(`${this.host.name} is asked for the timestamp of a commit, which it has never announced`)

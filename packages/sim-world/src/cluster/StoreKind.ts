@@ -5,8 +5,6 @@ import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 export const featuresOfKind = {
   /** A store with a scheduler in its process: either the single scheduler or a member of the group. */
   node: STORE_FEATURES,
-  /** A node of release 0.8, which allocates timestamps for reads but not for commits. */
-  "node-0.8": StoreFeature.read | StoreFeature.timestamp,
   /** A store without a scheduler in its process. */
   separate: StoreFeature.read,
   /** A store that announces no features, like TiKV. */

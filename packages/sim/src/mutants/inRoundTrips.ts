@@ -55,7 +55,7 @@ export const inRoundTrips: MutantsByName = {
   },
   "store-timestamp-of-an-older-store": {
     what: "a prewrite without a timestamp is repeated at a store that has not announced the feature",
-    workload: "scenario/txn/store-timestamp-at-an-older-store",
+    workload: "scenario/txn/store-timestamp-at-a-separate-store",
     in: "prewriteCommand",
     from: "plan.takesTimestamp ? takingTimestamp : undefined",
     to: "undefined"

@@ -234,9 +234,9 @@ export const storeTimestamps: Scenarios = {
     },
     inOneRegion
   ),
-  "txn/store-timestamp-at-an-older-store": {
-    what: "a client asks the scheduler if the region's leader has moved to a node of 0.8",
-    options: { ...nodes, storeKinds: ["node", "node-0.8", "node-0.8"] },
+  "txn/store-timestamp-at-a-separate-store": {
+    what: "a client asks the scheduler if the region's leader has moved to a store without a scheduler",
+    options: { ...nodes, storeKinds: ["node", "separate", "separate"] },
     plot: (s) => {
       s.transferLeader("a", s.stores[0]!)
       const commit = new Commit(s, new Transacting(s), s.rng.pick(inOneRegion))
