@@ -85,13 +85,14 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     expect(complaints).toEqual([])
   })
 
-  test("shows the rows that a scheduler of an earlier release answers with, page by page", async () => {
+  test("shows rows as text, page by page", async () => {
     const users = { name: "users", key: ["number"], unique: ["email"], index: [], rows: 2, hasMore: false }
     await page.route("**/api/collections", (route) => route.fulfill({ json: [users] }), { times: 1 })
+    const rowOf = (key: string, cell: string) => ({ id: `0${key}`, key, keyText: key, cells: [cell], previews: [cell] })
     const pageOf = (url: string) =>
       url.includes("after=02")
-        ? { columns: ["name"], rows: [{ key: "2", cells: ["'Bob'"] }] }
-        : { columns: ["name"], rows: [{ key: "1", cells: ["'<b>Ada</b>'"] }], next: "02" }
+        ? { columns: ["name"], rows: [rowOf("2", "'Bob'")] }
+        : { columns: ["name"], rows: [rowOf("1", "'<b>Ada</b>'")], next: "02" }
     await page.route("**/api/rows?*", (route) => route.fulfill({ json: pageOf(route.request().url()) }), { times: 2 })
     await start("small", "#collections")
     await says(page.getByRole("cell"), "'<b>Ada</b>'")

@@ -101,8 +101,10 @@ test("elections that follow a store's death are told as one", () => {
 
 test("an operator has ended when it says so", () => {
   const events = [
-    event("OperatorStarted", 1, 7, { text: "operator balance-leader for region 7: transfer leader to store 2" }),
-    event("OperatorEnded", 5, 7, { text: "operator balance-leader for region 7 ended: success after 4 ms" })
+    event("OperatorStarted", 1, 7, {
+      operator: { name: "balance-leader", steps: ["transfer leader to store 2"], movesLeader: true }
+    }),
+    event("OperatorEnded", 5, 7, { operator: { name: "balance-leader", isSuccess: true } })
   ]
   expect(storiesOf(events.slice(0, 1))[0]?.outcome).toBe("running")
   expect(storiesOf(events)[0]).toMatchObject({ outcome: "done", title: "region 7: transfer leader to store 2" })
@@ -122,7 +124,7 @@ test("a story without news for a minute has ended without a word", () => {
 const pair = { regionIds: [7, 9] }
 const mergeBegins = [
   event("OperatorStarted", 1, 7, {
-    text: "operator merge-region for region 7: add learner 5 on store 4, merge into region 9"
+    operator: { name: "merge-region", targetId: 9 }
   }),
   event("ConfChangeApplied", 2, 7),
   event("MergePrepared", 3, 7, pair),
@@ -130,7 +132,7 @@ const mergeBegins = [
   event("MergeFrozen", 5, 7, pair)
 ]
 const mergeEnds = (how: string) =>
-  event("OperatorEnded", 9, 7, { text: `operator merge-region for region 7 ended: ${how}` })
+  event("OperatorEnded", 9, 7, { operator: { name: "merge-region", isSuccess: how === "success" } })
 
 test("the events of a merge are one story with its five steps", () => {
   const [story, ...others] = storiesOf([...mergeBegins, event("MergeCommitted", 6, 9, pair), mergeEnds("success")])

@@ -1,7 +1,6 @@
 /**
  * Reports the progress of a growth or a repair to the application that runs a node. The figures come from
- * `GET /status` on the node's own port. While a scheduler of 0.11 or older leads, that page has no such figures, and
- * nothing is reported.
+ * `GET /status` on the node's own port.
  */
 import { Effect, Option, Schema } from "effect"
 import { type AskPort, makeAskPort } from "./askPort.ts"
@@ -22,7 +21,7 @@ const Figures = Schema.Struct({
 })
 const Status = Schema.Struct({
   regions: Schema.Struct({ count: Schema.Number, replicas_wanted: Schema.Number }),
-  replication: Schema.optional(Figures)
+  replication: Figures
 })
 
 export interface ReplicationReport {
@@ -49,7 +48,7 @@ export const pollReplication = Effect.fnUntraced(function* (ask: AskPort, addres
   for (; ; yield* Effect.sleep(askEveryMs)) {
     // The status is unavailable while no scheduler leads. The application learns that from its own calls.
     const status = Option.getOrUndefined(yield* Effect.option(ask(address, "/status", Status)))
-    if (status?.replication === undefined) continue
+    if (status === undefined) continue
     const { regions, replication: now } = status
     const report = (type: ReplicationReport["type"]): void =>
       onReport({

@@ -17,7 +17,6 @@ const status = (complete: number, more: object = {}) => ({
     ...more
   }
 })
-const ofOlderRelease = { regions }
 const noAnswer = undefined
 
 /** Gives one answer in each interval. Returns the reports as `interval type: message`. */
@@ -39,7 +38,7 @@ test.each([
   ["a healthy cluster", [status(4), status(4), status(4)]],
   ["voters that are lacking for a moment", [status(0), status(4), status(3), status(4)]],
   ["a learner that catches up", Array(3).fill(status(3, { regions_lacking_voters: 0 }))],
-  ["a rolling upgrade", [ofOlderRelease, noAnswer, ofOlderRelease, status(4), noAnswer, status(4)]]
+  ["a rolling restart", [noAnswer, status(4), noAnswer, status(4)]]
 ])("nothing is reported for %s", async (_, answers) => {
   expect(await reportsAfter(answers)).toEqual([])
 })
@@ -62,7 +61,7 @@ test("a stalled growth is reported every ten minutes, although writes change its
   expect(await reportsAfter(answers)).toEqual(["1 replication-progress: 1 of 4", "61 replication-progress: 1 of 4"])
 })
 
-test("neither an older leader, nor a missing answer, nor the loss of stores ends a growth", async () => {
-  const answers = [status(1), status(1), ofOlderRelease, noAnswer, status(4, { replicas: 1 }), status(4)]
+test("neither a missing answer nor the loss of stores ends a growth", async () => {
+  const answers = [status(1), status(1), noAnswer, noAnswer, status(4, { replicas: 1 }), status(4)]
   expect(await reportsAfter(answers)).toEqual(["1 replication-progress: 1 of 4", "5 replication-complete: 4 of 4"])
 })

@@ -101,7 +101,7 @@ export interface StoreRow {
   readonly fault?: string
   readonly leaders: number
   readonly peers: number
-  /** The kind of its storage engine. Absent for a store of TiKV or of an earlier release. */
+  /** The kind of its storage engine. Absent for a store of TiKV. */
   readonly engine?: string
   /** The store has no disk. */
   readonly isInMemory?: boolean
@@ -184,7 +184,7 @@ export interface EventRow {
   readonly term?: number
   /** For a split, the resulting regions. For a merge, the source and the target. */
   readonly regionIds?: ReadonlyArray<number>
-  /** Present in the events for the start and the end of an operator. Schedulers before 0.5 send only `text`. */
+  /** Present in the events for the start and the end of an operator. */
   readonly operator?: {
     /** Such as `balance-leader`. */
     readonly name: string

@@ -14,10 +14,12 @@ const RowTable = ({ columns, name, rows }: RowsPage & { readonly name: string })
   const titles = columns.map((column) => (column === "" ? "Value" : column))
   return (
     <Table columns={["Key", ...titles, ...(hasExpiries ? ["Expires"] : [])]}>
-      {rows.map(({ cells, expires, id, isDamaged, key, keyText = key, previews = cells }) => (
-        <tr key={id ?? key}>
+      {rows.map(({ expires, id, isDamaged, keyText, previews }) => (
+        <tr key={id}>
           <th scope="row">
-            <code title={keyText}>{id === undefined ? keyText : <a href={rowLink(name, id)}>{keyText}</a>}</code>
+            <code title={keyText}>
+              <a href={rowLink(name, id)}>{keyText}</a>
+            </code>
             {isDamaged && <small className="bad">cannot be decoded</small>}
           </th>
           {columns.map((column, at) => (
