@@ -189,7 +189,7 @@ test.each(["DUAL", "V2", "V1"])("a new store takes the version %s of its cluster
   expect(other.message).toContain(`the cluster has API version ${apiVersion}`)
 })
 
-test("a new store asks the stores of an older release for their version", async () => {
+test("a new store asks the stores for their version if their records lack it", async () => {
   await using real = await start({ apiVersion: "V2" })
   const { address, scheduler, stores } = real.cluster
   const { store } = await real.run(scheduler.getStore(stores[0].storeId))
@@ -198,7 +198,7 @@ test("a new store asks the stores of an older release for their version", async 
   expect((await real.run(scheduler.getStore(storeId))).store.apiVersion).toBe("V2")
 })
 
-test("a store of an older release cannot join a dual cluster", async () => {
+test("a store that reports no API version cannot join a dual cluster", async () => {
   await using real = await start()
   const older = metapb.Store.create({ id: 900, address: "127.0.0.1:1" })
   const { message } = await real.run(Effect.flip(real.cluster.scheduler.putStore(older)))

@@ -77,8 +77,7 @@ export const settingText = ({ field }: RuntimeSetting, value: unknown): string =
 
 /**
  * Rewrites a scheduler error with the names and units of the configuration file: `maxStoreDownMs (300000)` becomes
- * `max-store-down (5m)`. The HTTP API of releases up to 0.4 sends only the first form. Any other wording passes through
- * unchanged.
+ * `max-store-down (5m)`. Any other wording passes through unchanged.
  */
 export const withSettingNames = (message: string): string =>
   message

@@ -2,7 +2,8 @@
  * Sends one round of Hello requests for a process that has not entered a group, and checks whether the answers forbid
  * its start.
  */
-import type { grouppb } from "@reefkv/wire"
+import type { ClusterId, grouppb } from "@reefkv/wire"
+import { tooOldText } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
 import { GroupError, type GroupLinks, helloTimeoutMs, type Seat } from "./GroupLinks.ts"
 import { addressesIn, bothLists, isListed, whyListIsWrong } from "./peerLists.ts"
@@ -73,10 +74,19 @@ export const checkRound = (applicant: Applicant, round: Round): Effect.Effect<vo
     whyDenied(applicant, round) ??
     (mayFound ? whyListIsWrong(applicant, round) : undefined) ??
     (inGroup.length > 0
-      ? whyNotEnter(applicant, inGroup)
+      ? (whyNotEnter(applicant, inGroup) ?? whyMemberIsTooOld(inGroup, applicant.knownClusterId))
       : whyNotFound(applicant, isListed(applicant) ? round.answers : []))
   if (refusal === undefined) return Effect.void
   return Effect.fail(typeof refusal === "string" ? new GroupError({ message: refusal }) : refusal)
+}
+
+/**
+ * Returns an error message if a process of the cluster is too old. Only 0.3 can be recognised, because it lacks
+ * `followsMoves`. Without `clusterId`, every answer counts.
+ */
+export const whyMemberIsTooOld = (answers: ReadonlyArray<Answer>, clusterId: ClusterId | undefined) => {
+  const old = answers.find((answer) => !answer.followsMoves && answer.clusterId === (clusterId ?? answer.clusterId))
+  return old && tooOldText(`the scheduler at ${old.address}`, undefined)
 }
 
 /**

@@ -38,6 +38,7 @@ export const clockAt = (now: () => number): Clock.Clock => ({
 
 export interface Running {
   readonly service: SchedulerServiceShape
+  readonly engine: EngineService
   readonly events: Array<SchedulerEvent>
   /** Closes the scheduler's scope: a graceful stop. */
   readonly stop: Effect.Effect<void>
@@ -69,7 +70,7 @@ export const startScheduler = (
         )
       )
     )
-    return { service, events, stop: Scope.close(scope, exitVoid) }
+    return { service, engine, events, stop: Scope.close(scope, exitVoid) }
   })
 const exitVoid: Exit.Exit<void> = Effect.runSync(Effect.exit(Effect.void))
 

@@ -3,6 +3,7 @@
  * checks this when a store registers. PD does not, so our store checks it too.
  */
 import * as metapb from "./generated/metapb.ts"
+import { isTooOld, tooOldText } from "./release.ts"
 
 type StoreKind = "ReefKV" | "TiKV" | "TiFlash"
 
@@ -40,4 +41,16 @@ export const whyOtherKind = (members: ReadonlyArray<metapb.Store>, store: metapb
     other &&
     `a ${kind} store cannot join this cluster, because store ${other.id} at ${other.address} runs ${otherKind}, and they cannot read each other's snapshots. Start a separate cluster, and copy the data: see docs/guide/move-to-tikv.md`
   )
+}
+
+/**
+ * Returns why the store is too old to run beside this release, or undefined if it is not. A ReefKV store sends its
+ * release in `gitHash`, but 0.2 to 0.4 all send `0.1.0`. Release 0.1 sends neither that field nor an API version. Its
+ * start time tells it from embedded and simulated stores, which send no release either.
+ */
+export const whyStoreIsTooOld = (store: metapb.Store): string | undefined => {
+  const { address, apiVersion, gitHash, id, startTimestamp } = store
+  const isOld = gitHash === "" ? apiVersion === "" && startTimestamp > 0 : isTooOld(gitHash)
+  if (!isOld || storeKindOf(store) !== "ReefKV") return undefined
+  return tooOldText(`store ${id} at ${address}`, gitHash === "" || gitHash === "0.1.0" ? undefined : gitHash)
 }

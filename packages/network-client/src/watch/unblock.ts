@@ -39,8 +39,7 @@ export const unblock = Effect.fnUntraced(function* ({ clearLocks, offer, onLongW
     for (;;) {
       for (const range of ranges()) {
         const waitedMs = routing.runner.nowMs() - sinceMs
-        // After a while, check the whole region too, because before release 0.5 any lock of the region holds the range
-        // back.
+        // After a while, check the whole region too, because on TiKV any lock of the region holds the range back.
         const region = waitedMs < clearAgainMs ? undefined : routing.cache.locate(range.start)
         const held = (yield* heldIn(range)) ?? (region && (yield* heldIn(region)))
         if (held !== undefined && waitedMs >= longWaitMs) onLongWait?.(held, waitedMs)

@@ -28,8 +28,7 @@ export const keepComparingFolder = Effect.fnUntraced(function* (to: string, addr
     mayHaveFinding = false
     return pauseMs.long
   }).pipe(
-    // Only log a failure. A leader election, a leader of release 0.10 or an unreadable folder says nothing about
-    // whether the folder is shared.
+    // Only log a failure. A leader election or an unreadable folder says nothing about whether the folder is shared.
     Effect.catch(({ message, reason }) =>
       Effect.as(
         Effect.logDebug(`the backup's folder was not compared: ${message}`),

@@ -6,7 +6,6 @@ import { expandHome } from "@reefkv/disk/internal"
 import { layerNotices } from "@reefkv/scheduler/internal"
 import { GrpcSchedulerClient, StoreServer, type StoreServerOptions, storeServerLayerInDirectory } from "@reefkv/server"
 import { type ApiVersion, metapb } from "@reefkv/wire"
-import { RELEASE } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Layer } from "effect"
 import { layerCpuMeter } from "../runtime/cpuMeter.ts"
@@ -75,7 +74,6 @@ export const storeProcess = (
           localTso,
           tenure,
           tracer,
-          release: RELEASE,
           gracefulShutdownMs: server.gracefulShutdownTimeoutMs,
           apiVersion: apiVersions[storage.apiVersion],
           storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },

@@ -11,14 +11,14 @@
  */
 
 import { findPeer } from "@reefkv/wire"
-import { abilitiesOf, isOnTikv } from "../cluster/abilities.ts"
+import { abilitiesOf, isOnTikv, whyStoresCannotMerge } from "../cluster/abilities.ts"
 import type { ClusterView } from "../cluster/ClusterView.ts"
 import { whyNotReplicaTarget } from "../cluster/filters.ts"
 import { loadOf } from "../cluster/load.ts"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import { type Decision, nothing, Priority } from "../operators/Operator.ts"
-import { planMerge, whyNoMerges } from "../operators/planMerge.ts"
+import { planMerge } from "../operators/planMerge.ts"
 import { checkRegion } from "./index.ts"
 import { fitIntoOneRegion, isSmall } from "./mergeSizes.ts"
 
@@ -29,7 +29,7 @@ export const isMergeEnabled = (config: SchedulerConfig): boolean =>
 export const whyNotMerging = (view: ClusterView): string | undefined => {
   if (!isMergeEnabled(view.config)) return "merges are turned off"
   if (view.runningCount("merge") >= view.config.mergeScheduleLimit) return "merge-schedule-limit is reached"
-  return whyNoMerges(view)
+  return whyStoresCannotMerge(view.stores)
 }
 
 /** The reason that `checkMerge` gives for a region that is too large to merge. This is the most common result. */

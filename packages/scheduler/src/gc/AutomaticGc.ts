@@ -5,8 +5,7 @@
  * - A client program has moved the safe point, or a TiDB is running. That program stays in charge of GC until the
  *   administrator sets the GC life time again.
  * - An earlier release created the cluster, and the administrator has not set the GC life time.
- * - A running store sends no GC reports, like the stores of earlier releases. The reads of its clients would be
- *   unknown.
+ * - A running store sends no GC reports, like TiKV. The reads of its clients would be unknown.
  */
 
 import { type pdpb, physicalMsOf, type StoreId } from "@reefkv/wire"

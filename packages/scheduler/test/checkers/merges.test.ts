@@ -124,10 +124,11 @@ describe("the merge checker", () => {
     expect(decide(quiet({}, { bytes: 1_000 }), quiet({}, { bytes: 3_000 }), tiny())).toEqual(["merge into region 2"])
   })
 
-  test("waits for an older store without replicas, unless it is a tombstone", () => {
-    expect(decide(quiet(), quiet(), worldOf().store(5, {}))).toContain("store 5 runs a release that cannot merge")
-    const buried = worldOf().store(5, { state: metapb.StoreState.Tombstone })
-    expect(decide(quiet(), quiet(), buried)).toEqual(["merge into region 2"])
+  test("a stopped store that has reported no abilities prevents only the merges of its own regions", () => {
+    const world = () => worldOf().store(5, { silentMs: 3_600_000 })
+    expect(decide(quiet(), quiet(), world())).toEqual(["merge into region 2"])
+    const onOld = quiet({}, { stores: [1, 2, 5] })
+    expect(decide(onOld, onOld, world())).toBe("the replicas of region 1 must be changed first")
   })
 
   test("a merge reserves both regions, and frees both", () => {
@@ -200,24 +201,17 @@ describe("a merge in the service", () => {
     )
   )
 
-  test("refusals name their reason; only a merge that was ordered keeps older stores out, also after a restart", () =>
+  test("refusals name their reason", () =>
     run(
       Effect.gen(function* () {
-        const { disk, service, stop } = yield* start()
+        const { service } = yield* start()
         const why = (change) =>
           Effect.map(refusalOf(service.addOperator({ ...request, ...change })), ({ message }) => message)
         expect(yield* why({ targetRegionId: 30 })).toContain("are no neighbours")
         expect(yield* why({ targetRegionId: 10 })).toContain("into itself")
         expect(yield* why({ targetRegionId: 99 })).toBe("region 99 is not known")
-        yield* service.putStore(makeStore(7))
-        expect(yield* why({})).toContain("store 7")
-        yield* service.removeStore(7, { force: true })
         yield* service.addOperator(request)
         expect(yield* why({ regionId: 30 })).toBe("region 20 is in the middle of another change: admin-merge-region")
-        yield* stop
-        const next = (yield* startScheduler(disk)).service
-        expect((yield* refusalOf(next.putStore(makeStore(8)))).message).toContain("cannot merge regions: upgrade it")
-        yield* next.putStore(makeStore(8, { run: runOf() }))
       })
     ))
 

@@ -1,6 +1,6 @@
 /**
- * Prevents a new ReefKV store from joining a cluster of TiKV stores. The store checks this itself, because PD and the
- * schedulers of 0.10 and earlier would accept it.
+ * Prevents a new ReefKV store from joining a cluster of TiKV stores. The store checks this itself, because PD would
+ * accept it.
  */
 
 import { retryUnavailable, type SchedulerClientService, type SchedulerError } from "@reefkv/core"

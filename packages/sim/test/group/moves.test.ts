@@ -174,16 +174,19 @@ test("of two copies that move at the same moment, one goes on", () => {
   awaitFollowed(group, [...running, "b", "c"])
 })
 
-test("a move waits for the upgrade of a member that cannot follow it", () => {
+test("a member neither moves nor joins beside a member of 0.3, which cannot follow a move", () => {
   const group = founded()
   const member = group.at("b").member!
   const { hello } = member
   member.hello = (request) => ({ ...hello(request), followsMoves: false })
+  const refusal = "the scheduler at b:2379 runs a release of ReefKV before 0.13"
+  start(group, "d", "d", ["b"])
+  expect(String(errorOf(group, "d"))).toContain(refusal)
   group.kill("a")
   start(group, "a", "x", abc)
-  group.wait(5_000)
-  expect(group.at("a").member!.waitsFor()).toContain("b:2379 runs an earlier release")
+  expect(String(errorOf(group, "a"))).toContain(refusal)
   member.hello = hello
+  start(group, "a", "x", abc)
   awaitFollowed(group)
 })
 

@@ -19,8 +19,7 @@ export const reportUndecided = (store: StoreState, peer: Peer, index: number, ha
 }
 
 /**
- * Returns the notices about differing replicas for the store's heartbeat. The cluster status shows them even if the
- * scheduler runs an older release.
+ * Returns the notices about differing replicas for the store's heartbeat.
  */
 export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
   const undecided = [...store.checks.undecided].flatMap(([regionId, compared]) => {
@@ -33,7 +32,7 @@ export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
     ...noticeOf(
       undecided,
       (regions) => `the replicas of ${regions} differ, and no majority of the voters has reported the same data`,
-      'No replica is halted, so reads can depend on which one leads. Upgrade any store of 0.6, and run `reefkv ctl consistency-check`. If that finds no majority, move the leader to the replica that you trust with `ctl transfer-leader`, and remove one that differs with `ctl remove-peer`: docs/guide/recovery.md, "Replicas that differ".'
+      'No replica is halted, so reads can depend on which one leads. Run `reefkv ctl consistency-check`. If that finds no majority, move the leader to the replica that you trust with `ctl transfer-leader`, and remove one that differs with `ctl remove-peer`: docs/guide/recovery.md, "Replicas that differ".'
     ),
     ...noticeOf(
       halted,

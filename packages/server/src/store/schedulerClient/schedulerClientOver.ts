@@ -98,6 +98,11 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
             ? Effect.fail(schedulerError("unavailable", `the scheduler answered without store ${storeId}`))
             : Effect.succeed(store)
       ),
+    lastStats: (storeId) =>
+      Effect.map(
+        call(methods.GetStore, (header) => ({ header, storeId })),
+        ({ stats }) => stats
+      ),
     getAllStores: Effect.map(
       call(methods.GetAllStores, (header) => ({ header, excludeTombstoneStores: false })),
       (reply) => reply.stores

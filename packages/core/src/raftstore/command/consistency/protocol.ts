@@ -9,8 +9,7 @@
  *    `verifyHash` entry. This entry is the verdict. Its context marks the hash as the majority's.
  * 4. A replica whose hash differs from the verdict halts, even if it is the leader. The scheduler replaces it.
  *
- * A store of release 0.6 ignores the contexts of the entries, reports no hash, and halts on any `verifyHash` that
- * differs from its own hash. As leader it proposes its own hash, without the majority mark. See
+ * A log can still hold a `verifyHash` entry of release 0.6, which has its leader's hash and no majority mark. See
  * docs/decisions/0045-majority-of-hashes.md.
  */
 import { EMPTY, epochOf, equalBytes, type metapb, raft_serverpb, type StoreId } from "@reefkv/wire"

@@ -93,7 +93,7 @@ const advance = (store: StoreState, peer: Peer, round: HashRound): void => {
     return
   }
   const { majority, unanswered } = round
-  // A store of 0.6 reports no hash, so it needs the verdict even if all reports are equal.
+  // A silent store reports no hash, so it needs the verdict even if all reports are equal.
   const isVerdictNeeded =
     majority !== undefined && (round.differs || unanswered.some(({ storeId }) => !reportsHashes(store, storeId)))
   if (isVerdictNeeded && round.verdict !== "applied" && !isLate) {

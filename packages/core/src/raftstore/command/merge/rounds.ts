@@ -9,8 +9,7 @@
  *                               a peer reports that the merge has failed ─▶ RollbackMerge
  *                               all peers report that the target is gone ─▶ RollbackMerge
  *
- * The probe keeps a region from freezing while a replica is down or far behind. It also detects a store of an older
- * release, which does not answer the probe and would halt its replica at PrepareMerge.
+ * The probe keeps a region from freezing while a replica is down or far behind.
  */
 import { type metapb, raft_serverpb } from "@reefkv/wire"
 import { wake } from "../../peer/hibernate.ts"
