@@ -60,7 +60,7 @@ const whyHeld = (heldBy: HeldBy, config: SchedulerConfig): Omit<Found, "kind" | 
       }
     case "stores":
       return {
-        advice: `Upgrade ${listOf(heldBy.storeIds.map((id) => `store ${id}`))}: stores of earlier releases do not report their reads.`,
+        advice: `No report of reads has arrived from ${listOf(heldBy.storeIds.map((id) => `store ${id}`))}. TiKV sends none. For a ReefKV store, see its log.`,
         storeIds: heldBy.storeIds
       }
     case "barrier":
