@@ -99,7 +99,8 @@ export const collectionErrorReasons: Readonly<Record<CollectionErrorReason, Reas
     retry: "Only after those rows are deleted or changed."
   },
   "other-shape": {
-    meaning: "The stored collection has different key types, or more migrations than this definition.",
+    meaning:
+      "The stored collection has different key types, more migrations than this definition, or the format of a later release.",
     mayBeWritten: false,
     retry:
       "No. Run the newer program, or call `downgrade` in it. To change key types, copy the rows to a new collection."

@@ -37,7 +37,8 @@ export const KvError: {
  * - `taken`: another row has the same value in a unique field.
  * - `missing-parent`: the row refers to a row that does not exist.
  * - `has-children`: another row refers to the row that was to be deleted.
- * - `other-shape`: the stored collection has different key types, or more migrations than this definition.
+ * - `other-shape`: the stored collection has different key types, more migrations than this definition, or the format of
+ *   a later release.
  *
  * Nothing was written in any of these cases, unless the error has `rowsChanged`.
  */

@@ -11,6 +11,7 @@ import { fieldsOfIndex, plainNameOf } from "../indexPaths.ts"
 import { unpackKey } from "../key.ts"
 import { decodeRow, expiryKey, gapsOf, indexOf, join, keyBytesMax, type Range, type Row, rowsOf } from "../layout.ts"
 import { isLiteralInShape, withoutGuards } from "../pathsInShape.ts"
+import { whyUnknownShape } from "../shapeVersion.ts"
 import { decodeValue } from "../values.ts"
 import type { IndexFault } from "./IndexReport.ts"
 
@@ -52,7 +53,10 @@ export class PageCheck {
   private readonly repairs: boolean
 
   constructor(txn: CheckTransaction, collection: string, shapeBytes: Uint8Array, nowMs: number, repairs: boolean) {
-    const shape = withoutGuards({ adding: [], fresh: [], defaulted: [], ...(decodeValue(shapeBytes) as Shape) })
+    const stored = decodeValue(shapeBytes) as Shape
+    const problem = whyUnknownShape(stored)
+    if (problem !== undefined) throw new Error(`${collection}: ${problem}`)
+    const shape = withoutGuards({ adding: [], fresh: [], defaulted: [], ...stored })
     this.txn = txn
     this.collection = collection
     this.shape = shape
