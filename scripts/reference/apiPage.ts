@@ -17,7 +17,7 @@ const signatureOf = (declaration: Declaration): Signature => {
   if (node.type === "TsInterfaceDeclaration" || node.type === "ClassDeclaration") {
     return {
       text: "",
-      tree: node.type === "TsInterfaceDeclaration" ? node : ownMembersOf(declaration)
+      tree: [node.type === "TsInterfaceDeclaration" ? [node.typeParams, node.extends] : [], ownMembersOf(declaration)]
     }
   }
   const value = node.type === "FunctionDeclaration" ? node : node.init

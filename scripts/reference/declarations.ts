@@ -133,9 +133,10 @@ export const resolve = (source: Source, name: string): ReadonlyArray<Declaration
 
 export type Member = TsTypeElement | ClassMember
 
-/** The members of an interface or a class, without inherited, private and static ones. */
-export const ownMembersOf = ({ node }: Declaration): ReadonlyArray<Member> => {
-  if (node.type === "TsInterfaceDeclaration") return node.body.body
+/** The members of an interface or a class, without inherited, private, static and internal ones. */
+export const ownMembersOf = ({ node, source }: Declaration): ReadonlyArray<Member> => {
+  if (node.type === "TsInterfaceDeclaration")
+    return node.body.body.filter((one) => !source.docOf(one).includes("@internal"))
   if (node.type !== "ClassDeclaration") return []
   return node.body.filter(
     (one) =>

@@ -6,7 +6,6 @@ export type {
   ByteStore,
   Bytes,
   Change,
-  CommitLimit,
   Entry,
   Isolation,
   KvSnapshot,

@@ -1,6 +1,7 @@
 /**
  * The promise-based interface of a store, which most programs use. It mentions no type of Effect, so that the
- * declarations of the published package need no other package.
+ * declarations of the published package need no other package. Those declarations and the API reference leave out the
+ * members that are tagged as internal.
  */
 import type {
   Bytes,
@@ -54,6 +55,7 @@ export interface KvSnapshot {
   /**
    * Works like `get`, but without a promise. An embedded store can nearly always answer. If the result is undefined,
    * call `get`.
+   * @internal
    */
   getNow(key: Bytes): FoundNow | undefined
   getString(key: Bytes): Promise<string | undefined>
@@ -101,6 +103,7 @@ export interface KvTransaction extends KvSnapshot {
   /**
    * Extends the transaction's default timeout for a large write. It has no effect if the call or the client has set
    * `timeoutMs`.
+   * @internal
    */
   allowTimeFor(keys: number, bytes: number): void
   /** Sets the value of a key. All writes are applied together when the transaction commits. */
@@ -124,6 +127,7 @@ export interface KvTransaction extends KvSnapshot {
   /**
    * Lets the transaction commit only up to the limit's timestamp. If that timestamp has passed and the limit cannot be
    * renewed, the transaction is retried.
+   * @internal
    */
   limitCommit(limit: CommitLimit): void
 }
