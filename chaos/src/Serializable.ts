@@ -3,7 +3,7 @@
  * phase, wherever the store can do that.
  */
 import type { Kv } from "@reefkv/client"
-import type { Transaction } from "@reefkv/client/parts"
+import type { Transaction } from "@reefkv/network-client/internal"
 import { findAnomaly, Lists, putIndex, serializableOperations, throughLookups } from "@reefkv/sim/internal"
 import type { Rng } from "@reefkv/sim/rng"
 import { Effect, Result } from "effect"

@@ -1,6 +1,6 @@
 /** Two small related collections, for the dashboard's Collections tab and for a join in `ctl sql`. */
 import { RawClient, TxnClient } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { clusterLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
 import { collection, type Database, unchecked } from "@reefkv/database/internal/api"
 import { readShape } from "@reefkv/database/internal/rows"

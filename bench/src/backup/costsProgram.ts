@@ -5,7 +5,7 @@
 import { join } from "node:path"
 import type * as Archives from "@reefkv/archive/internal"
 import type * as Backups from "@reefkv/backup/internal"
-import type * as Embedded from "@reefkv/client/embedded"
+import type * as Embedded from "@reefkv/embedded/internal"
 import { firstNotBelow } from "@reefkv/wire/internal"
 import type * as Effects from "effect"
 import type * as Reefkv from "reefkv"
@@ -14,13 +14,13 @@ import type { Usage } from "./costs.ts"
 
 const [root = "", ...counts] = process.argv.slice(2)
 const [rowsInBase = 0, seconds = 0, rowsPerWrite = 1] = counts.map(Number)
-const load = (name: string) => import(Bun.resolveSync(name, join(root, "bench")))
+const load = (name: string, from = "bench") => import(Bun.resolveSync(name, join(root, from)))
 const { Effect, Option, Stream }: typeof Effects = await load("effect")
 const { makeMemoryArchive }: typeof Archives = await load("@reefkv/archive/internal")
 const { embeddedEndpoint, restoreAt, runWriter }: typeof Backups = await load("@reefkv/backup/internal")
-const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/client/embedded")
+const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/embedded/internal", "packages/client")
 const { collection, unchecked }: typeof Reefkv = await load("reefkv")
-const { makeKv }: typeof import("@reefkv/client/parts") = await load("@reefkv/client/parts")
+const { makeKv }: typeof import("@reefkv/client/internal") = await load("./src/facade/Kv.ts", "packages/client")
 
 interface VirtualTime {
   readonly store: { close(): Promise<void> }

@@ -1,6 +1,7 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
 
 import { describe, expect, spyOn, test } from "bun:test"
+import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { errorpb } from "@reefkv/wire"
 import { Effect, Exit, FiberSet, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -16,7 +17,6 @@ import { advancing } from "../../network-client/test/clock.ts"
 import { ResolvedTimestamps } from "../../storage/src/command/ResolvedTimestamps.ts"
 import { Runner } from "../../storage/src/runner/Runner.ts"
 import { kvResolveLock } from "../../storage/src/txn/resolveLock.ts"
-import { makeEmbeddedClient } from "../src/embedded/index.ts"
 import { makeKv } from "../src/facade/Kv.ts"
 import type { KvTransaction } from "../src/index.ts"
 

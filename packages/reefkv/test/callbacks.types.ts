@@ -1,5 +1,5 @@
 /** Checked by the compiler alone: a function with an optional parameter still fits where a callback is expected. */
-import { type Routing, rawClientOver } from "@reefkv/client/parts"
+import { type Routing, rawClientOver } from "@reefkv/network-client/internal"
 import { type } from "arktype"
 import { z } from "zod"
 import { searchWords } from "../src/sql.ts"

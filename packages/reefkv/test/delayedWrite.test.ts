@@ -1,7 +1,7 @@
 /** A delayed write keeps its timestamps, and a `get` of an embedded database takes none. */
 import { expect, test } from "bun:test"
-import { gateOf } from "@reefkv/client/internal/embedded"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
+import { gateOf } from "@reefkv/embedded/internal"
 import { collection, unchecked } from "../src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { openStore } from "./writerWorld.ts"

@@ -1,7 +1,8 @@
 /** A watch reports every commit that a read, started after `watch()` was called, does not see. */
 import { describe, expect, test } from "bun:test"
-import { gateOf } from "@reefkv/client/internal/embedded"
-import { KvError, makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
+import { gateOf } from "@reefkv/embedded/internal"
+import { KvError } from "@reefkv/network-client/internal"
 import { Effect, Fiber, Stream } from "effect"
 import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
 import { collection, unchecked } from "../src/index.ts"

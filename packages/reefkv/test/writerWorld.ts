@@ -13,7 +13,7 @@ import {
   runWriter
 } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { unreadableRange } from "@reefkv/engine/internal"
 import { EMPTY, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Exit, Latch, Scope, Stream } from "effect"

@@ -1,6 +1,6 @@
 /** Each table that a query reads holds the rows that `list` returns at the query's timestamp. */
 import { expect, spyOn, test } from "bun:test"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { makeDatabase } from "@reefkv/database/internal"
 import fc from "fast-check"
 import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"

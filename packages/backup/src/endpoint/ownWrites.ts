@@ -4,8 +4,8 @@
  * such tracking, because a flush of the backup compares all raw keys.
  */
 import type { TxnClientService } from "@reefkv/client"
-import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 

@@ -1,5 +1,5 @@
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
-import type { Obstacle, WriteGate } from "@reefkv/client/internal/embedded"
+import type { Obstacle, WriteGate } from "@reefkv/embedded/internal"
 import type { Effect } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"

@@ -7,7 +7,8 @@
  */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { hasDatabase, makeToolClient, openStage } from "@reefkv/client/internal/embedded"
+import { makeToolClient } from "@reefkv/embedded/internal"
+import { hasDatabase, openStage } from "@reefkv/embedded/internal/staging"
 import { Effect } from "effect"
 import { type Base, checkBase } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"

@@ -1,7 +1,7 @@
 /** The steps that the option `durable` adds to `open`. */
 import { type Archive, checkConditions } from "@reefkv/archive/internal"
-import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"

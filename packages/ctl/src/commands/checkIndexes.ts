@@ -1,7 +1,6 @@
 /** `check-indexes [collection]`: compares the indexes of collections with their rows. */
 import { KvError } from "@reefkv/client"
-import { restoreChecks } from "@reefkv/client/internal"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv, restoreChecks } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
 import {
   collectionNamed,

@@ -1,7 +1,7 @@
 /** `convert <source> <target>`: copies a stopped data directory to another engine. */
 
 import { resolve } from "node:path"
-import type { Conversion, Step } from "@reefkv/client/internal/convert"
+import type { Conversion, Step } from "@reefkv/embedded/internal/convert"
 import { runtimeProblem } from "@reefkv/engine"
 import { expandHome } from "@reefkv/process"
 import { engineFlag } from "@reefkv/process/internal"
@@ -72,7 +72,10 @@ export const convert = Command.make(
     const problem = runtimeProblem()
     if (problem !== undefined) return yield* new CtlError({ message: problem })
     const [source, target] = [resolve(input.source), resolve(input.target)]
-    const { convertDirectory, undoConversion } = yield* onFile(source, () => import("@reefkv/client/internal/convert"))
+    const { convertDirectory, undoConversion } = yield* onFile(
+      source,
+      () => import("@reefkv/embedded/internal/convert")
+    )
     const { onStep } = yield* showingSteps
     if (input.undo) {
       yield* undoConversion({ source, target, onStep }, engine)

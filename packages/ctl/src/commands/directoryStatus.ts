@@ -14,7 +14,7 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
     return yield* new CtlError({ message: `${directory} is not the directory of an embedded database` })
   }
   const { readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
-  const { readDamageNotes } = yield* Effect.promise(() => import("@reefkv/client/internal/embedded"))
+  const { readDamageNotes } = yield* Effect.promise(() => import("@reefkv/embedded/internal"))
   const nowMs = yield* Clock.currentTimeMillis
   const { backups, notes } = yield* Effect.try({
     try: () => ({

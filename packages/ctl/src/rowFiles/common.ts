@@ -1,8 +1,7 @@
 /** Flags and helpers that `export --collection` and `import --collection` share. */
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
-import { restoreChecks } from "@reefkv/client/internal"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv, restoreChecks } from "@reefkv/client/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"

@@ -1,5 +1,5 @@
 /** Names the losses of a salvage by collection and key. */
-import type { Loss } from "@reefkv/client/internal/salvage"
+import type { Loss } from "@reefkv/embedded/internal/salvage"
 import { describeStored } from "@reefkv/format/internal"
 import { compareBytes, EMPTY, equalBytes, hex, type KeyMode, keyText, nextKey, splitKeyspace } from "@reefkv/wire"
 

@@ -2,7 +2,7 @@
  * Makes the indexes of a salvaged database agree with its rows. Only rows and index entries within a lost range can
  * disagree.
  */
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { type Range, shapeKey } from "@reefkv/format/internal"
 import { compareIndexes, findNames, findShapes, Suspects, sourceLine } from "@reefkv/format/internal/browse"
 import { Effect } from "effect"

@@ -1,7 +1,7 @@
 /** A fast path can decline a part of a read. The answer must be complete all the same. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
 import type { Entry } from "@reefkv/client/facade"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { STORE_FEATURES } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { clientsOfPart, formOf } from "../../../embedded/src/inProcess/StorePart.ts"

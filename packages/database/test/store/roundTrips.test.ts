@@ -1,6 +1,6 @@
 /** The requests of a client whose store, in another process, can take timestamps. `ts` asks the scheduler for one. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { kvrpcpb } from "@reefkv/wire"
 import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 import { Effect } from "effect"

@@ -4,7 +4,6 @@ import { join } from "node:path"
 import {
   type ClientOptions,
   type Clients,
-  type ClientsAndRaw,
   contextOf,
   guardedListener,
   invalidArgument,
@@ -12,8 +11,7 @@ import {
   planOfOption,
   type RawClient,
   settingsOf,
-  type TxnClient,
-  withRawMembers
+  type TxnClient
 } from "@reefkv/network-client/internal"
 import { shown } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
@@ -95,7 +93,7 @@ export const gateOf = (embedded: EmbeddedStore): GateAccess => {
   return found
 }
 
-type EmbeddedClient = ClientsAndRaw & { readonly embedded: EmbeddedStore }
+type EmbeddedClient = Clients & { readonly embedded: EmbeddedStore }
 
 export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
   Effect.flatMap(planOfOption(options.memory, options.directory !== undefined), (plan) =>
@@ -177,7 +175,7 @@ const openClient = Effect.fnUntraced(function* (
   const first = access()
   const startLimitMs = first?.role === "owner" ? first.parts.at(-1)?.startLimitMs : undefined
   gates.set(embedded, { gate, startLimitMs, ungatedClients })
-  return { ...withRawMembers(yield* clientsOf(parts, options)), embedded }
+  return { ...(yield* clientsOf(parts, options)), embedded }
 })
 
 /** Provides the clients of an embedded store; it is closed with the layer. */

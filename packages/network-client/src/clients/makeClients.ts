@@ -24,11 +24,6 @@ export interface Clients {
   readonly txn: TxnClientService
 }
 
-/** The two clients, in an object that is also the raw client. */
-export type ClientsAndRaw = Clients & RawClientService
-
-export const withRawMembers = (clients: Clients): ClientsAndRaw => ({ ...clients.raw, ...clients })
-
 export interface ClientsParts extends KeyForm, Omit<RoutingParts, "codec" | "refusal" | "refusalOfLookUps" | "search"> {
   readonly tikvHistoryMs?: number | undefined
 }

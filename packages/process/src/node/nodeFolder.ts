@@ -2,7 +2,7 @@
  * The folders of a node's stores and scheduler. They take the owner and the mode of the node's directory, and normally
  * all have the same engine.
  */
-import { makeNodeFolder } from "@reefkv/client/internal/embedded"
+import { makeNodeFolder } from "@reefkv/embedded/internal/toNode"
 import { readMarkerFile } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { loadEngine } from "../servers/engines.ts"

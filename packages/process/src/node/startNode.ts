@@ -6,11 +6,11 @@
 
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import type { KvError } from "@reefkv/client"
-import { markAsNode, nodeMark } from "@reefkv/client/embedded/toNode"
 import { ConfigProblems, decodeConfig, nodeKeys } from "@reefkv/config"
 import { planOfMemory } from "@reefkv/config/internal"
 import { Router, validateStoreConfig } from "@reefkv/core"
 import { expandHome } from "@reefkv/disk/internal"
+import { markAsNode, nodeMark } from "@reefkv/embedded/internal/toNode"
 import type { DashboardOptions } from "@reefkv/server/dashboard"
 import type { ClusterId } from "@reefkv/wire"
 import { Memory } from "@reefkv/wire/internal/memory"

@@ -1,6 +1,6 @@
 /** Carries out an action on a queue that a user has requested in `ctl` or the dashboard, and describes the outcome. */
 import { type Clients, KvError } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { generatedId, shown } from "@reefkv/format/internal"
 import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters, messageAt } from "@reefkv/format/internal/browse"
 import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboard"

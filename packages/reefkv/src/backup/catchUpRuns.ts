@@ -1,6 +1,7 @@
 /** Implements `CatchUp`. This file is loaded only for a directory that has a continuous backup. */
-import type { EmbeddedStore } from "@reefkv/client/embedded"
+
 import type { CatchUp } from "@reefkv/database/internal"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
 import { Clock, Effect, References } from "effect"
 
 /**

@@ -1,7 +1,7 @@
 /** Implements `db.backupStatus()` for a cluster. This file is imported lazily, by the first call. */
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
-import { runCall } from "@reefkv/client/parts"
+import { runCall } from "@reefkv/client/internal"
 import type { BackupStatus } from "@reefkv/database/internal/api"
 import { makeReportReader } from "@reefkv/process/internal/backup"
 import { statusOfAll } from "./BackupAlarm.ts"

@@ -2,7 +2,7 @@
 import { reportsIfPd, requestFlush } from "@reefkv/backup/internal/reports"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
-import { runCall } from "@reefkv/client/parts"
+import { runCall } from "@reefkv/client/internal"
 import { flushClusterBackup } from "@reefkv/process/internal/backup"
 
 /** `pd` is absent if the cluster runs in this program. */

@@ -5,10 +5,10 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { NetworkClientOptions } from "@reefkv/client"
-import type { EmbeddedStore } from "@reefkv/client/embedded"
 import type { PdClient } from "@reefkv/client/internal"
 import type { CatchUp } from "@reefkv/database/internal"
 import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 

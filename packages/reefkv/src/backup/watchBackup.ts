@@ -2,9 +2,10 @@
  * Emits the events of a backup that this process does not write. The writer runs in the leader of the schedulers or in
  * another process, or no writer runs at all.
  */
-import { realTimers } from "@reefkv/client/parts"
+
 import { guarded } from "@reefkv/database/internal"
 import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
+import { realTimers } from "@reefkv/network-client/internal"
 import { BackupAlarm } from "./BackupAlarm.ts"
 
 const checkEveryMs = 2_000

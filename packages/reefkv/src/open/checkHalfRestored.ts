@@ -3,10 +3,11 @@
  * began that restore, the directory opens with a warning, so that `db.restore` can continue. If `restoreIfEmpty` began
  * it, no user knows about it, so `open` refuses the directory.
  */
-import type { EmbeddedStore } from "@reefkv/client/embedded"
-import { runCall } from "@reefkv/client/parts"
+
+import { runCall } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
 import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 

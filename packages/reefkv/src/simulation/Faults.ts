@@ -11,8 +11,8 @@
  * test/mistakes.
  */
 
-import type { BatchedReply, BatchedRequest } from "@reefkv/client/parts"
 import { shapeKey } from "@reefkv/format"
+import type { BatchedReply, BatchedRequest } from "@reefkv/network-client/internal"
 import {
   type Cluster,
   type Host,

@@ -1,7 +1,6 @@
 /** One start of a simulated process, until it is killed: its database, its timers, and what it is waiting for. */
 import type { ByteStore } from "@reefkv/client/facade"
-import { type LocalProcess, makePaced } from "@reefkv/client/internal"
-import { makeKv } from "@reefkv/client/parts"
+import { type LocalProcess, makeKv, makePaced } from "@reefkv/client/internal"
 import { guarded, type Messages, makeClock, makeDatabase } from "@reefkv/database/internal"
 import { type Consumer, type Database, type DatabaseEvent, KvError } from "@reefkv/database/internal/api"
 import { type Cluster, type Host, makeSimClients, type Rng, type WireTap } from "@reefkv/sim-world/internal"

@@ -6,8 +6,9 @@
  * 2. A store accepts the commit that ends the job or the transaction.
  * 3. The process is killed, so the pending work is never done, and nothing retries it.
  */
-import type { BatchedRequest } from "@reefkv/client/parts"
+
 import { shapeKey } from "@reefkv/format"
+import type { BatchedRequest } from "@reefkv/network-client/internal"
 import { collectionKeyOf } from "./clusterFaults.ts"
 import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody } from "./Incarnation.ts"

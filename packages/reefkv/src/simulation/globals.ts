@@ -5,7 +5,7 @@
 import nodeCrypto from "node:crypto"
 import nodeTimers from "node:timers"
 import nodeTimerPromises from "node:timers/promises"
-import { realTimers } from "@reefkv/client/parts"
+import { realTimers } from "@reefkv/network-client/internal"
 import { Computations } from "./Computations.ts"
 import { Driver, type Running } from "./Driver.ts"
 import { errorText } from "./describeValue.ts"

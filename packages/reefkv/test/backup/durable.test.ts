@@ -10,7 +10,7 @@ import {
   restoreIfEmpty,
   verifyArchive
 } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
 import { directReads, makeClients } from "../../../network-client/src/internal/index.ts"

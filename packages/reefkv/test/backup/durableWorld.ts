@@ -1,7 +1,7 @@
 /** Durable databases on virtual time. */
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect } from "effect"
 import { dayMs, gated, openStore, viewOf } from "../writerWorld.ts"
 

@@ -11,7 +11,7 @@ import {
   restoreAt,
   restoreIfEmpty
 } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
 import {
   dayMs,

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Duration, Effect, Exit, Fiber, Scope } from "effect"
 import { dayMs, gated, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
 

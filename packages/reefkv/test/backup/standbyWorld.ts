@@ -1,7 +1,7 @@
 /** Databases with `restoreIfEmpty` on virtual time, whose requests to the archive a test can delay or fail. */
 import { ArchiveError, within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreAt, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { dayMs, namesIn, openStore, viewOf } from "../writerWorld.ts"
 

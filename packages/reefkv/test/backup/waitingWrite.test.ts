@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Fiber } from "effect"
 import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
 

@@ -1,6 +1,6 @@
 import { join } from "node:path"
-import { convertDirectory, type Step, undoConversion } from "@reefkv/client/internal/convert"
-import { loadEngine } from "@reefkv/client/internal/embedded"
+import { loadEngine } from "@reefkv/embedded/internal"
+import { convertDirectory, type Step, undoConversion } from "@reefkv/embedded/internal/convert"
 import { Engine, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { Effect } from "effect"
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { Effect, Exit, Result, Scope } from "effect"
 import { collection, unchecked } from "reefkv"
 import { makeDatabase } from "../../../database/src/database/Database.ts"

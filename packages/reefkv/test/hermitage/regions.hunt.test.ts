@@ -1,6 +1,6 @@
 /** The regions change between the reads of a case and its first commit. When they are split, each key has a region of its own. */
 import { expect } from "bun:test"
-import { makeRouting, rawClientOver } from "@reefkv/client/parts"
+import { makeRouting, rawClientOver } from "@reefkv/network-client/internal"
 import { hex } from "@reefkv/wire"
 import { Effect } from "effect"
 import { mergeTiming } from "../../../embedded/src/host/SmallRegions.ts"

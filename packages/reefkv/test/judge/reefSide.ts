@@ -1,7 +1,7 @@
 /** ReefKV for the programs: an embedded store on virtual time, and an archive in memory. */
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { restoreAt } from "@reefkv/backup/internal"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { Effect, Random } from "effect"
 import type { Database, DatabaseTransaction } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"

@@ -3,7 +3,7 @@ import { afterAll, expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
+import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import { collection, type OpenOptions, open, unchecked } from "../../src/index.ts"
 

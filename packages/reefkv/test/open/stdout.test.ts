@@ -1,6 +1,6 @@
 /** stdout belongs to the program, so the library logs to stderr. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { runCall } from "@reefkv/client/parts"
+import { runCall } from "@reefkv/client/internal"
 import { Effect, Layer } from "effect"
 import { makeEmbeddedClient } from "../../../embedded/src/clients/embeddedClient.ts"
 import { engineFactory } from "../../../engine-sqlite/src/store/store.ts"

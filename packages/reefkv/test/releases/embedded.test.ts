@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { open, RawClient } from "@reefkv/client"
-import { layerEmbedded, makeEmbeddedClient } from "@reefkv/client/embedded"
+import { layerEmbedded, makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { directoryBytes } from "@reefkv/process/testing"
 import { Effect } from "effect"
 import * as reefkv from "../../src/index.ts"
@@ -77,7 +77,7 @@ test("a directory of the first release opens by each entrance, and takes collect
   using files = await unpack("306224a8/embedded-killed")
   const directory = join(files.directory, "store")
   const value = new TextEncoder().encode("value 007")
-  const made = Effect.flatMap(makeEmbeddedClient({ directory }), (client) => client.get("raw/007"))
+  const made = Effect.flatMap(makeEmbeddedClient({ directory }), ({ raw }) => raw.get("raw/007"))
   expect(await Effect.runPromise(Effect.scoped(made))).toEqual(value)
   const provided = RawClient.use((client) => client.put("in a family", "x", { columnFamily: "lock" }))
   await Effect.runPromise(Effect.provide(provided, layerEmbedded({ directory })))

@@ -1,7 +1,7 @@
 /** The writer's feed scans the stored versions only if they can include a commit that it needs. */
 import { expect, spyOn, test } from "bun:test"
 import { join } from "node:path"
-import { openLoader } from "@reefkv/client/internal/embedded"
+import { openLoader } from "@reefkv/embedded/internal/staging"
 import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { mayHaveCommits } from "../../../backup/src/handover/differences.ts"

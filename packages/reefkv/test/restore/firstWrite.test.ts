@@ -2,7 +2,7 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { join } from "node:path"
 import { openStore } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/client/internal/embedded"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import * as differences from "../../../backup/src/handover/differences.ts"
 import { openWithBackup } from "../../src/backup/openWithBackup.ts"

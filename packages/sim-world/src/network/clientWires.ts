@@ -3,13 +3,15 @@
  * between them are kvproto's bytes. The client gets the same errors as over gRPC when a host refuses a connection, when a
  * connection breaks and when no answer arrives.
  */
-import { makeClients } from "@reefkv/client/internal"
+
+import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import {
   type BatchedReply,
   type BatchedRequest,
   type ClientOptions,
   type KvError,
   type Lane,
+  makeClients,
   makeRouting,
   makeTxnClient,
   type PdClient,
@@ -22,8 +24,7 @@ import {
   type Stores,
   type Ticket,
   type TxnClientService
-} from "@reefkv/client/parts"
-import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
+} from "@reefkv/network-client/internal"
 import { everyCommand } from "@reefkv/storage"
 import { decode, encode, KEYSPACE_ID_NONE, type KeyCodec, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
 import { STORE_FEATURES } from "@reefkv/wire/internal"

@@ -6,7 +6,7 @@
  *
  * The client's fibers run on the host `clients`.
  */
-import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/client/parts"
+import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/network-client/internal"
 import type { Cluster, LateRequests, Operation, Rng } from "@reefkv/sim-world/internal"
 import { makeSimClient, type SimClient } from "@reefkv/sim-world/internal"
 import { type kvrpcpb, type metapb, services } from "@reefkv/wire"

@@ -5,7 +5,7 @@
  * After a key has received `valuesMax` values, a new key takes its place, so that lists stay short.
  */
 import type { Isolation, TxnScanOptions } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/client/parts"
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import type { Rng } from "@reefkv/sim-world/internal"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Stream } from "effect"

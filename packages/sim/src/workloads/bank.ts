@@ -6,7 +6,7 @@
  * The workload uses the client of packages/client. The client's timeout is shorter than many faults, so some
  * transactions are abandoned halfway, and other transactions have to resolve their locks.
  */
-import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/client/parts"
+import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/network-client/internal"
 import { Host, makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"

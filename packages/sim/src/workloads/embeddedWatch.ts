@@ -2,8 +2,7 @@
  * Tests watches on an embedded store. This workload is separate from `watch`, which also runs in browsers, because the
  * embedded store needs Node's modules.
  */
-import { makeEmbeddedClient } from "@reefkv/client/embedded"
-import { gateOf, LoadedMemoryEngine } from "@reefkv/client/internal/embedded"
+import { gateOf, LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded/internal"
 import * as memoryEngine from "@reefkv/engine-memory"
 import { Host } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"

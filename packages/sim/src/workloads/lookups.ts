@@ -4,7 +4,7 @@
  * timestamp from the store.
  */
 import { directReads, frozenReadsOf, type HasDirectReads, type LookedUp, type Lookup } from "@reefkv/client/internal"
-import type { KvError, Transaction } from "@reefkv/client/parts"
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

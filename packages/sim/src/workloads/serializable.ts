@@ -11,7 +11,7 @@
  * take no part in its checks.
  */
 import type { Isolation } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/client/parts"
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import { Rng } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
 import type { Workload } from "../Workload.ts"

@@ -4,7 +4,9 @@
  * must have returned: every change once, in the order of the commit timestamps. A client that was killed resumes at the
  * revision of the last change it received.
  */
-import type { Change, KvError, Transaction } from "@reefkv/client/parts"
+
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { Change } from "@reefkv/network-client/internal/types"
 import { Rng } from "@reefkv/sim-world/internal"
 import { compareBytes, EMPTY, printable, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"

@@ -2,7 +2,7 @@
  * Watchers that read and write directly after the start of a watch, without waiting for its timestamp. The watch must report
  * that write, and every increment of a counter that the read has not seen.
  */
-import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client/parts"
+import type { ClientOptions, KvError, TxnClientService } from "@reefkv/network-client/internal"
 import type { Host, Rng } from "@reefkv/sim-world/internal"
 import { Effect, Fiber, Scheduler, type Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"

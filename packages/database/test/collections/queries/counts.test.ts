@@ -1,7 +1,6 @@
 /** Counts are exact, and read no rows where the keys tell the number: with a store that counts, and with one of an older release. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { directReadsOf, frozenView } from "@reefkv/client/internal"
-import { makeKv } from "@reefkv/client/parts"
+import { directReadsOf, frozenView, makeKv } from "@reefkv/client/internal"
 import { expiryKey, join, packKey, rowsOf, tuplesWith } from "@reefkv/format"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"

@@ -1,6 +1,6 @@
 /** Reads of collections with KvRead, from a store that the client takes for one in another process. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"

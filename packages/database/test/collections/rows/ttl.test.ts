@@ -1,7 +1,7 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/parts"
+import { makeKv } from "@reefkv/client/internal"
 import { expiriesBetween, expiryKey, later, msOf, packKey } from "@reefkv/format"
 import { rowKeyOf } from "@reefkv/format/internal"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"

@@ -3,7 +3,7 @@ import { startVirtualTime } from "../../virtualTime.ts"
 import { inCheckout } from "../product.ts"
 
 const client = await import(inCheckout("client/src/internal/index.ts"))
-const { realTimers } = await import(inCheckout("client/src/parts/index.ts"))
+const { realTimers } = await import(inCheckout("network-client/src/internal/index.ts"))
 startVirtualTime({ ...client, realTimers })
 
 const virtualNow = Date.now

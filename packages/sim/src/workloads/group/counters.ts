@@ -1,5 +1,5 @@
 /** Clients of timestamps, ids and safe points. */
-import { pdClientOver } from "@reefkv/client/parts"
+import { pdClientOver } from "@reefkv/network-client/internal"
 import { connectToPd } from "@reefkv/sim-world/internal"
 import { composeTimestamp, services } from "@reefkv/wire"
 import { Effect, Fiber, Scope } from "effect"

@@ -1,6 +1,7 @@
 /** Scenarios in which the leader of the scheduler group fails. Most of these failures have happened to TiKV's PD. */
-import { type KvError, pdClientOver } from "@reefkv/client/parts"
+
 import type { GrpcError } from "@reefkv/grpc"
+import { type KvError, pdClientOver } from "@reefkv/network-client/internal"
 import type { SimMember } from "@reefkv/sim-world/internal"
 import { connectToPd, memberChannel } from "@reefkv/sim-world/internal"
 import { composeTimestamp, etcdserverpb, type Method, pdpb, services } from "@reefkv/wire"

@@ -1,5 +1,5 @@
 /** Serializable transactions whose reads the store checks in their prewrite. */
-import type { KvError, Transaction } from "@reefkv/client/parts"
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"

@@ -3,9 +3,10 @@
  * "day" writes a new range, deletes an old range, and overwrites one key. A day lasts 1.5 virtual seconds. The GC life
  * time and the pause between a split and a merge are shorter than a day.
  */
-import type { Transaction } from "@reefkv/client/parts"
+
 import { type ColumnFamily, columnFamilies, type ReadView } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
+import type { Transaction } from "@reefkv/network-client/internal"
 import type { RunningStore } from "@reefkv/sim-world/internal"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"

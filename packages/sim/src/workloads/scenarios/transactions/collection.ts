@@ -1,5 +1,5 @@
 /** Scenarios in which the cluster garbage-collects old versions automatically and reports resolved timestamps. */
-import type { Transaction } from "@reefkv/client/parts"
+import type { Transaction } from "@reefkv/network-client/internal"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import { commandOf } from "@reefkv/storage"
 import { EMPTY, epochOf, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"

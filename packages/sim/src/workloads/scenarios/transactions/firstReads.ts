@@ -1,5 +1,5 @@
 /** The first read of a snapshot, which gets its timestamp from the store. */
-import type { KvError, Transaction, TxnClientService } from "@reefkv/client/parts"
+import type { KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
 import type { Hand } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"

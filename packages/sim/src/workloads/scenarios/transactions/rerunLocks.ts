@@ -4,7 +4,7 @@
  * transactions.
  */
 import type { TransactionOptions } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/client/parts"
+import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import { Effect, Result } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenario, Scenarios } from "../calm.ts"

@@ -1,7 +1,0 @@
-export {
-  type EmbeddedEngine,
-  type EmbeddedOptions,
-  type EmbeddedStore,
-  layerEmbedded,
-  makeEmbeddedClient
-} from "@reefkv/embedded/internal"

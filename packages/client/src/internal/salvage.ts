@@ -1,1 +1,0 @@
-export { type Loss, salvageToStage } from "@reefkv/embedded/internal/salvage"

@@ -1,1 +1,0 @@
-export { finishJoining, inspectEmbedded, joinParts, markAsNode, nodeMark } from "@reefkv/embedded/internal/toNode"
