@@ -4,6 +4,7 @@ import { tmpdir } from "node:os"
 import { resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { checkEngine } from "@reefkv/process/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { nodeMain } from "./Cluster.ts"
 import { type DisturbanceName, disturbanceNames } from "./disturb/disturbances.ts"
 import { hasOwnMounts, rerunWithOwnMounts, whyNoVolumes } from "./disturb/volumes.ts"
@@ -118,6 +119,6 @@ try {
   }
   process.exit(broken.length === 0 ? 0 : 1)
 } catch (error) {
-  console.error(`error: ${error instanceof Error ? error.message : String(error)}`)
+  console.error(`error: ${messageOf(error)}`)
   process.exit(1)
 }

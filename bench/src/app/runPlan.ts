@@ -2,6 +2,7 @@
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
+import { messageOf } from "@reefkv/wire/internal"
 import { median } from "../cluster/closedLoop.ts"
 import type { Servers } from "../cluster/Servers.ts"
 import { otherName } from "../cluster/systems.ts"
@@ -133,7 +134,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
       }
     } catch (error) {
       // The results so far may have taken minutes, so they are still printed. The run fails afterwards.
-      crashes.push(error instanceof Error ? error.message : String(error))
+      crashes.push(messageOf(error))
     }
     await rm(dataDirectory, { recursive: true, maxRetries: 10 })
   }

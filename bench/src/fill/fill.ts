@@ -3,7 +3,7 @@
  * systems run one after the other, each without a pause: in a pause an engine could finish work that it had put off, and the next
  * tenth would look too fast.
  */
-import { counted } from "@reefkv/wire/internal"
+import { counted, messageOf } from "@reefkv/wire/internal"
 import { etcdVersion } from "../cluster/etcd.ts"
 import type { ClusterRow } from "../cluster/interleaved.ts"
 import { type Entrant, entrantsOf, etcdName, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"
@@ -50,7 +50,7 @@ export const benchFill = async (options: FillOptions): Promise<void> => {
       })
     } catch (error) {
       // The other systems may have taken many minutes, so their results are kept.
-      console.error(`error: ${entrant.name}: ${error instanceof Error ? error.message : String(error)}`)
+      console.error(`error: ${entrant.name}: ${messageOf(error)}`)
       process.exitCode = 1
     }
   }

@@ -6,6 +6,7 @@ import { existsSync } from "node:fs"
 import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
 import type { EngineFactory } from "@reefkv/engine"
+import { messageOf } from "@reefkv/wire/internal"
 import type { Footprint, Micro, Suite } from "./Suite.ts"
 import { sample, settle, type Trial } from "./sample.ts"
 
@@ -76,7 +77,7 @@ export const makeRunner = async ({ directory, engines, root }: RunnerOptions): P
     try {
       return await work(micro, current)
     } catch (cause) {
-      throw new Error(`${title}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause })
+      throw new Error(`${title}: ${messageOf(cause)}`, { cause })
     }
   }
 

@@ -1,4 +1,6 @@
 /** The program of a process that serves one `Runner` to `startRunner`. */
+
+import { messageOf } from "@reefkv/wire/internal"
 import { makeRunner, type Runner, type RunnerOptions } from "./Runner.ts"
 
 export interface Request {
@@ -20,7 +22,7 @@ const reply = (message: Reply): void => void process.send?.(message)
 process.on("message", (request: Request) =>
   serve(request).then(
     (value) => reply({ value }),
-    (error: unknown) => reply({ error: error instanceof Error ? error.message : String(error) })
+    (error: unknown) => reply({ error: messageOf(error) })
   )
 )
 process.on("disconnect", () => process.exit(1))

@@ -3,6 +3,7 @@
  * the other benchmarks' loops, it keeps the errors and the longest wait, because they are the results here.
  */
 import { KvError } from "@reefkv/client"
+import { messageOf } from "@reefkv/wire/internal"
 
 export interface LoadShape {
   readonly callers: number
@@ -48,7 +49,7 @@ export const loadWith = async (
       }
       failed++
       const reason = error instanceof KvError ? error.reason : "other"
-      if (!errors.has(reason)) errors.set(reason, error instanceof Error ? error.message : String(error))
+      if (!errors.has(reason)) errors.set(reason, messageOf(error))
     }
   }
   await Promise.all(Array.from({ length: callers }, caller))

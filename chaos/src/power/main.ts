@@ -1,5 +1,6 @@
 /** `bun run chaos:power`: checks the states that a power loss can leave. */
 import { parseArgs } from "node:util"
+import { messageOf } from "@reefkv/wire/internal"
 import { play } from "./play.ts"
 import { scenarioNamed, scenarioNames } from "./scenarios/all.ts"
 import { whyNoStrace } from "./strace.ts"
@@ -27,7 +28,7 @@ const readArguments = () => {
       options: { help: { type: "boolean" }, seed, states: { type: "string", default: "40" } }
     })
   } catch (error) {
-    return refuse(error instanceof Error ? error.message : String(error))
+    return refuse(messageOf(error))
   }
 }
 

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freeAddresses } from "@reefkv/process/testing"
 import { Rng } from "@reefkv/sim/rng"
+import { messageOf } from "@reefkv/wire/internal"
 import { kindOf } from "./disk/DiskEvent.ts"
 import { chooseMoments, type Moment } from "./moments.ts"
 import { record } from "./record.ts"
@@ -40,7 +41,7 @@ export const play = async (scenario: string, options: PlayOptions): Promise<Outc
     seed: options.seed
   }
   const { failures, states } = await checkStates(scenario, sandbox, options).catch((cause: unknown) => {
-    throw new Error(`${cause instanceof Error ? cause.message : cause} (the files are in ${home})`, { cause })
+    throw new Error(`${messageOf(cause)} (the files are in ${home})`, { cause })
   })
   const { mustFailWith } = scenarioNamed(scenario)
   const isBlind = mustFailWith !== undefined && !failures.some((failure) => mustFailWith.test(failure))

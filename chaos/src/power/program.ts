@@ -1,5 +1,6 @@
 /** The process of one `Task`. */
 import { openSync, writeSync } from "node:fs"
+import { messageOf } from "@reefkv/wire/internal"
 import { scenarioNamed } from "./scenarios/all.ts"
 import { acksFileOf, type CrashState, type Task } from "./Task.ts"
 
@@ -9,7 +10,7 @@ const { check, setup, steps } = scenarioNamed(scenario)
 const problemOf = ({ acks, root }: CrashState): Promise<string | null> =>
   check({ ...sandbox, root }, (name) => acks[name] ?? 0).then(
     () => null,
-    (error: unknown) => (error instanceof Error ? error.message : String(error))
+    (error: unknown) => messageOf(error)
   )
 
 if (typeof part === "object") {

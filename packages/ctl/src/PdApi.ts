@@ -230,7 +230,7 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
      * Returns the region that contains `key`, or null if the key is in a gap between known regions. `key` must be
      * encoded like region boundaries.
      */
-    regionOf: (key: Uint8Array) => findRegion(`/region/key/${Buffer.from(key).toString("hex")}?format=hex`),
+    regionOf: (key: Uint8Array) => findRegion(`/region/key/${key.toHex()}?format=hex`),
     /**
      * The API version of the stores. PD does not know it, so this asks the stores' status ports. Undefined if
      * none of them responds.

@@ -1,8 +1,8 @@
 /** Converts keys and values between the command line and bytes. A value has no escapes: it is stored as given. */
 
 import { fullBoundText, keyText, parseKeyText, printable, textOf, WireError } from "@reefkv/wire"
+import { messageOf } from "@reefkv/wire/internal"
 import { Argument, Flag } from "effect/cli"
-import { messageOf } from "./CtlError.ts"
 
 /** Throws an Error with a message for the user. */
 const parseBytes = (text: string): Uint8Array => {
@@ -30,15 +30,13 @@ export const showValue = (bytes: Uint8Array): string => {
   return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? printable(bytes) : text
 }
 
-const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
-
 /**
  * Returns the two `--json` fields for bytes: `name` with the text, or null if the bytes are not UTF-8, and
  * `<name>_hex`.
  */
 export const bytesJson = <Name extends string>(name: Name, bytes: Uint8Array) => ({
   [name]: textOf(bytes) ?? null,
-  [`${name}_hex`]: hexOf(bytes)
+  [`${name}_hex`]: bytes.toHex()
 })
 
 export const bytesArgument = (name: string) => Argument.String(name).pipe(Argument.mapTryCatch(parseBytes, messageOf))

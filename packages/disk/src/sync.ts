@@ -11,6 +11,7 @@
 import { closeSync, fdatasync, fdatasyncSync, fsync, fsyncSync, openSync } from "node:fs"
 import { codeOf } from "./codeOf.ts"
 import { loadFcntl } from "./fcntl.ts"
+import { messageOf } from "./messageOf.ts"
 
 const syncErrorCode = "ESYNC"
 const F_FULLFSYNC = 51
@@ -20,7 +21,7 @@ const F_FULLFSYNC = 51
  * callers do not treat it as recoverable: after a sync fails with ENOSPC, freeing space does not bring the data back.
  */
 const syncError = (cause: unknown): Error =>
-  Object.assign(new Error(cause instanceof Error ? cause.message : String(cause), { cause }), { code: syncErrorCode })
+  Object.assign(new Error(messageOf(cause), { cause }), { code: syncErrorCode })
 
 /** True if the disk may have lost data that was written before. */
 export const isSyncError = (cause: unknown): boolean => codeOf(cause) === syncErrorCode

@@ -2,6 +2,8 @@
  * Loads the RocksDB library. It is an optional dependency with a binary for each platform, so it is loaded when the first
  * store opens, and its absence is an error that names the engines that work.
  */
+
+import { messageOf } from "@reefkv/disk/internal"
 import { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 
@@ -16,8 +18,7 @@ const absent = (cause: unknown): EngineError =>
     cause
   })
 
-const firstLine = (cause: unknown): string =>
-  (cause instanceof Error ? cause.message : String(cause)).split("\n")[0]!.trim()
+const firstLine = (cause: unknown): string => messageOf(cause).split("\n")[0]!.trim()
 
 /**
  * The library's name is in a variable so that bundlers do not try to resolve it, because most programs have not

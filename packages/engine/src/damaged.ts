@@ -4,16 +4,14 @@ import type { ColumnFamily } from "./ColumnFamily.ts"
 import type { KeyRange } from "./Engine.ts"
 import { EngineError, rejoinAdvice } from "./EngineError.ts"
 
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex")
-
 const rowsOf = (cf: ColumnFamily, { end, start }: KeyRange): string =>
-  `the rows from ${start.length === 0 ? "the first key" : hex(start)} to ${end.length === 0 ? "the last key" : hex(end)} in ${cf}`
+  `the rows from ${start.length === 0 ? "the first key" : start.toHex()} to ${end.length === 0 ? "the last key" : end.toHex()} in ${cf}`
 
 /** One value is corrupt. Only the region of this key is affected; the store continues. */
 export const damagedRow = (cf: ColumnFamily, key: Uint8Array, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",
-    message: `the value of ${hex(key)} in ${cf} is corrupt: its checksum does not match`,
+    message: `the value of ${key.toHex()} in ${cf} is corrupt: its checksum does not match`,
     cf,
     key: new Uint8Array(key),
     ...(path === undefined ? {} : { path })

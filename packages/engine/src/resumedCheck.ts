@@ -32,7 +32,6 @@ export const savedFindingsMax = 32
 const saveAfterMs = { min: 500, max: 60_000 }
 
 const noKey = /* @__PURE__ */ new Uint8Array(0)
-const hexOf = (key: Uint8Array): string => Buffer.from(key).toString("hex")
 const keyOf = (hex: string): Uint8Array => new Uint8Array(Buffer.from(hex, "hex"))
 
 /** Runs `verifyRows` in the background with these options, and reports what it finds. */
@@ -73,7 +72,7 @@ export const resumedCheck = Effect.fnUntraced(function* (engine: EngineService, 
   })
   const note = (cf: ColumnFamily, { key, range }: EngineError): void => {
     const place = range?.start ?? key
-    const hex = place && hexOf(place)
+    const hex = place?.toHex()
     if (findings.some((known) => known[0] === cf && known[1] === hex)) return
     if (hex === undefined || findings.length >= savedFindingsMax) isHeld = true
     else findings.push([cf, hex])
@@ -94,7 +93,7 @@ export const resumedCheck = Effect.fnUntraced(function* (engine: EngineService, 
         for (const error of found) note(cf, error)
         isFinished = next === undefined
         if (!isHeld)
-          position = next !== undefined ? [cf, hexOf(next)] : i + 1 < parts.length ? [parts[i + 1]![0], ""] : start
+          position = next !== undefined ? [cf, next.toHex()] : i + 1 < parts.length ? [parts[i + 1]![0], ""] : start
       }
       yield* verify(cf, { families: [cf], range, onStep, beforePause })
       isHeld ||= !isFinished

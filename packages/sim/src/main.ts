@@ -18,6 +18,7 @@
  * command that repeats the run.
  */
 import { parseArgs } from "node:util"
+import { messageOf } from "@reefkv/wire/internal"
 import { type Ran, reportOf, runsOfJobs, shareOf, tell } from "./jobs.ts"
 import { huntMutants } from "./mutants/hunt.ts"
 import { mutants } from "./mutants/mutants.ts"
@@ -51,7 +52,7 @@ const parsed = (() => {
   try {
     return parse()
   } catch (error) {
-    return usage(error instanceof Error ? error.message : String(error))
+    return usage(messageOf(error))
   }
 })()
 const { values, positionals } = parsed

@@ -3,6 +3,7 @@
  * whole millisecond. So the seed, the number of stores and the list of what was done give the same cluster again.
  */
 import { type Cluster, guarded, Cluster as SimCluster, type SimStore, Trace, World } from "@reefkv/sim/parts"
+import { messageOf } from "@reefkv/wire/internal"
 import { labOptions, storesMax } from "./labOptions.ts"
 import { Observer } from "./Observer.ts"
 import { People } from "./People.ts"
@@ -76,7 +77,7 @@ export class Lab {
         if (world.run(untilMs, isDone) === "done") world.run(Math.ceil(world.nowMs))
       })
     } catch (error) {
-      this.violation = error instanceof Error ? error.message : String(error)
+      this.violation = messageOf(error)
       this.observer.say(
         "error",
         `An invariant is violated, so the cluster stops here. The link to this page reproduces the violation. ${this.violation}`
@@ -92,7 +93,7 @@ export class Lab {
       this.deeds.push({ atMs: this.nowMs, command })
       return true
     } catch (error) {
-      this.observer.say("error", error instanceof Error ? error.message : String(error))
+      this.observer.say("error", messageOf(error))
       return false
     }
   }

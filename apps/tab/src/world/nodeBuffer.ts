@@ -2,11 +2,6 @@
  * The few functions of Node's Buffer that the packages call, for browsers, which have none. Imported first, because some modules
  * read it while they are loaded. A call of any other function fails.
  */
-const hexOf = (bytes: Uint8Array): string => {
-  let text = ""
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0")
-  return text
-}
 
 function latin1Slice(this: Uint8Array, start: number, end: number): string {
   let text = ""
@@ -17,7 +12,7 @@ function latin1Slice(this: Uint8Array, start: number, end: number): string {
 /** Answers `toString` as a Buffer does. */
 class Bytes extends Uint8Array {
   override toString(encoding?: string): string {
-    if (encoding === "hex") return hexOf(this)
+    if (encoding === "hex") return this.toHex()
     if (encoding === "latin1") return latin1Slice.call(this, 0, this.length)
     return new TextDecoder().decode(this)
   }

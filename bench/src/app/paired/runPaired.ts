@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
+import { messageOf } from "@reefkv/wire/internal"
 import { peersFolder } from "../peers.ts"
 import { runTask, type Setup } from "../runPlan.ts"
 import { choosePorts, startServer } from "../servers.ts"
@@ -97,7 +98,7 @@ export const runPaired = async (plan: Plan, setup: Setup, pairing: Pairing): Pro
       }
     } catch (error) {
       // The sides may now hold different data, so the later rows are left out. The earlier ones are still printed.
-      problems.push(`${plan.systems[0]}, ${left[0]}: ${error instanceof Error ? error.message : String(error)}`)
+      problems.push(`${plan.systems[0]}, ${left[0]}: ${messageOf(error)}`)
       break
     }
   }

@@ -4,6 +4,7 @@
  * from the server or the runtime.
  */
 import { createHash } from "node:crypto"
+import { doubledMs } from "@reefkv/wire/internal"
 import { AwsV4Signer } from "aws4fetch"
 import { Clock, Effect, Random, Result } from "effect"
 import { ArchiveError } from "../Archive.ts"
@@ -122,7 +123,7 @@ export class Bucket {
         if (failures + 1 === attemptsMax) {
           return yield* new ArchiveError({ reason, message, isLasting: (yield* monotonicMs) - startMs >= silenceMsMax })
         }
-        yield* Effect.sleep((yield* Random.nextBetween(0.5, 1)) * firstPauseMs * 2 ** failures)
+        yield* Effect.sleep((yield* Random.nextBetween(0.5, 1)) * doubledMs(firstPauseMs, failures))
       }
     })
   }

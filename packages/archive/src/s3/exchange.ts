@@ -3,6 +3,7 @@
  * connection that has stalled.
  */
 import { codeOf, isDenied } from "@reefkv/disk/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 
 /** The timeout for a response to begin, and for each further piece of it. */
@@ -40,7 +41,7 @@ const noAnswer = (why: string): NoAnswer => ({ why, isForbidden: false })
  */
 const failureOf = (error: unknown): NoAnswer => {
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error
-  const text = cause instanceof Error ? cause.message : String(cause)
+  const text = messageOf(cause)
   const code = codeOf(cause)
   return { why: text.includes(code) ? text : `${code} ${text}`.trim(), isForbidden: isDenied(cause) }
 }

@@ -24,5 +24,3 @@ export const codeOf = (error: ArchiveError | BackupError): BackupError["code"] =
   if (error._tag === "BackupError") return error.code
   return error.reason === "damaged" || error.reason === "wrong-key" ? error.reason : undefined
 }
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -6,8 +6,9 @@
  * zlib is called synchronously, because its thread pool would make a simulation depend on real time. Frames are
  * therefore small, and the code yields to other work between two frames.
  */
+
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
-import { messageOf } from "./BackupError.ts"
 
 /** Loads zlib on first use, because most programs never make a backup. */
 const zlib = () => process.getBuiltinModule("node:zlib")

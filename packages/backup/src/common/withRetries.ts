@@ -1,6 +1,7 @@
 /** Retries a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
 import type { KvError } from "@reefkv/client"
 import { terminalLine } from "@reefkv/wire"
+import { doubledMs } from "@reefkv/wire/internal"
 import { Console, Effect } from "effect"
 
 export const attemptsMax = 7
@@ -20,7 +21,7 @@ export const withRetries = <A>(call: Effect.Effect<A, KvError>, attempt = 1): Ef
         yield* Console.error(
           `warning: ${terminalLine(error.message)}; attempt ${attempt + 1} of ${attemptsMax} follows`
         )
-      yield* Effect.sleep(firstPauseMs * 2 ** (attempt - 1))
+      yield* Effect.sleep(doubledMs(firstPauseMs, attempt - 1))
       return yield* withRetries(call, attempt + 1)
     })
   )

@@ -4,7 +4,7 @@
  */
 import { KvError } from "@reefkv/client"
 import { mayBeFailedRead } from "@reefkv/disk/internal"
-import { codeOfText, DATA_DAMAGED } from "@reefkv/wire/internal"
+import { codeOfText, DATA_DAMAGED, doubledMs } from "@reefkv/wire/internal"
 
 /**
  * Builds the text of a problem that damage causes. Its prefix gives the code `damaged` to every error that carries the
@@ -28,7 +28,7 @@ const failedReadPauseMsMax = 300_000
  * a transient read error.
  */
 export const damagePauseMs = (problem: string, failures: number): number =>
-  mayBeFailedRead(problem) ? Math.min(firstPauseMs * 2 ** (failures - 1), failedReadPauseMsMax) : lastingPauseMs
+  mayBeFailedRead(problem) ? doubledMs(firstPauseMs, failures - 1, failedReadPauseMsMax) : lastingPauseMs
 
 /** Returns the store's description of its damage, or undefined if the error is not about damage. */
 export const storeDamageIn = (error: unknown): string | undefined => {

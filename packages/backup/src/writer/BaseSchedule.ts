@@ -11,11 +11,12 @@
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
+import { messageOf } from "@reefkv/wire/internal"
 import { Cause, Effect, Option, type Scope } from "effect"
 import { type Manifest, readManifest, sha256Of } from "../base/Manifest.ts"
 import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { type WriteBaseOptions, writeBase } from "../base/writeBase.ts"
-import { BackupError, messageOf } from "../common/BackupError.ts"
+import { BackupError } from "../common/BackupError.ts"
 import { bytesText, plural } from "../common/units.ts"
 import { damagePauseMs, damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { isDamage } from "../log/findTimeline.ts"

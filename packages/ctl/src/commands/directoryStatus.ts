@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { mayBeFailedRead } from "@reefkv/disk/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
 import { Clock, Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
@@ -21,7 +22,7 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
       backups: readReports(directory).map((report) => backupAsOf(report, nowMs)),
       notes: readDamageNotes(directory)
     }),
-    catch: (error) => new CtlError({ message: error instanceof Error ? error.message : String(error) })
+    catch: (error) => new CtlError({ message: messageOf(error) })
   })
   const damage = notes.map(({ message, path }) => ({
     kind: "damaged-replica" as const,

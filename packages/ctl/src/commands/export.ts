@@ -18,7 +18,7 @@ import { exportCollection } from "../rowFiles/exportCollection.ts"
 /** Returns the JSON field for a key or value: as text if the bytes are valid text, otherwise as hex in `<name>_hex`. */
 const part = (name: "key" | "value", bytes: Uint8Array) => {
   const text = textOf(bytes)
-  return text === undefined ? { [`${name}_hex`]: Buffer.from(bytes).toString("hex") } : { [name]: text }
+  return text === undefined ? { [`${name}_hex`]: bytes.toHex() } : { [name]: text }
 }
 
 export const exportLines = Command.make(

@@ -9,7 +9,7 @@ import type { Archive, BackupEndpoint } from "@reefkv/backup/internal"
 import { Shell } from "@reefkv/process"
 import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
 import { terminalLine } from "@reefkv/wire"
-import { parseDuration } from "@reefkv/wire/internal"
+import { messageOf, parseDuration } from "@reefkv/wire/internal"
 import {
   type BackupReport,
   backupAsOf,
@@ -62,8 +62,7 @@ export const followFlags = {
   )
 }
 
-const failedWith = (message: string) => (error: unknown) =>
-  new CtlError({ message: `${message}: ${error instanceof Error ? error.message : String(error)}` })
+const failedWith = (message: string) => (error: unknown) => new CtlError({ message: `${message}: ${messageOf(error)}` })
 
 const makeWarnOnce = () => {
   let lastWarning = ""

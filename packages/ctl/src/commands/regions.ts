@@ -220,8 +220,8 @@ export const split = Command.make(
     )
     const json = shown.map(({ end, id, start }) => ({
       id,
-      start_key: Buffer.from(start).toString("hex").toUpperCase(),
-      end_key: Buffer.from(end).toString("hex").toUpperCase()
+      start_key: start.toHex().toUpperCase(),
+      end_key: end.toHex().toUpperCase()
     }))
     yield* print(json, () => show(shown))
   }, Effect.scoped)

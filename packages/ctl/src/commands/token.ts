@@ -5,10 +5,10 @@
 import { readPem } from "@reefkv/grpc"
 import { signToken } from "@reefkv/grpc/tokens"
 import { parseKeyRangeText, rangeTextWarning, terminalLine } from "@reefkv/wire"
-import { parseDuration } from "@reefkv/wire/internal"
+import { messageOf, parseDuration } from "@reefkv/wire/internal"
 import { Clock, Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { CtlError, messageOf } from "../CtlError.ts"
+import { CtlError } from "../CtlError.ts"
 import { switchFlag } from "../flags.ts"
 import { pdApi, print, root } from "../root.ts"
 

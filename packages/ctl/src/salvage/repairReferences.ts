@@ -6,7 +6,7 @@
 import type { ByteStore } from "@reefkv/client/facade"
 import { findOrphans, type ShapeChange, type StoredShape, updateShape } from "@reefkv/database/internal/rows"
 import type { Relations } from "@reefkv/format/internal/browse"
-import { messageOf } from "../CtlError.ts"
+import { messageOf } from "@reefkv/wire/internal"
 import { orphanText } from "../orphanText.ts"
 
 const lostLine = (child: string, parent: string): string =>

@@ -1,5 +1,6 @@
 /** The times of a cron expression in a time zone. The library that computes them is loaded on first use. */
 import { type Schedule, shown } from "@reefkv/format/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { errorIn } from "../errors/errors.ts"
 
 /** Returns the first occurrence after a time. */
@@ -51,7 +52,7 @@ export const parseCron = async (
       fixedTimeRule: "no-wildcard"
     })
   } catch (error) {
-    const cause = (error instanceof Error ? error.message : String(error))
+    const cause = messageOf(error)
       .replace(/^CronPattern: /, "")
       .replace(
         /^(?:mode '.*?' requires|invalid configuration format).*/s,

@@ -11,6 +11,7 @@ export { failedReadAdvice, mayBeFailedRead } from "../failedRead.ts"
 export { fileIdentity } from "../fileIdentity.ts"
 export * from "../index.ts"
 export { isPresent } from "../isPresent.ts"
+export { messageOf } from "../messageOf.ts"
 export { renameFiles, writeWholeFiles } from "../names.ts"
 export {
   adoptFiles,

@@ -1,4 +1,5 @@
 import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 
 /** The error of an `open` that will fail again until the user changes something. */
@@ -12,7 +13,7 @@ export const changeFiles = <A>(problem: string, change: () => A): Effect.Effect<
     catch: (cause) =>
       new KvError({
         reason: "refused",
-        message: `${problem}: ${cause instanceof Error ? cause.message : cause}`,
+        message: `${problem}: ${messageOf(cause)}`,
         cause
       })
   })

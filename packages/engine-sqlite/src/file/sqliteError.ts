@@ -1,5 +1,6 @@
 /** Maps errors of SQLite and of the file system to EngineError. */
 import { codeOf } from "@reefkv/disk"
+import { messageOf } from "@reefkv/disk/internal"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
 import { restartAdvice } from "@reefkv/engine/internal"
 import { Effect } from "effect"
@@ -48,7 +49,7 @@ export const toEngineError = (cause: unknown, what: string, path: string): Engin
   const reason = reasonOf(cause)
   const isUnreadable = isUnreadablePage(cause)
   const lead = isUnreadable ? `${restartAdvice}the file is damaged: ` : ""
-  const detail = cause instanceof Error ? cause.message : String(cause)
+  const detail = messageOf(cause)
   // SQLITE_LOCKED is a conflict within one connection. Another process causes SQLITE_BUSY.
   const usual = code.startsWith("SQLITE_LOCKED") ? undefined : advice[reason]
   const hint = isSyncFailure(cause) ? syncAdvice : code === "SQLITE_IOERR_SHMSIZE" ? sharedMemoryAdvice : usual

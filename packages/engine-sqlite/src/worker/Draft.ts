@@ -214,7 +214,7 @@ export class Draft {
       for (const part of partsWithout(cf, Buffer.from(cf === first ? hex : "", "hex"), deleted)) {
         const next = this.copyRows(part, left)
         vouchFor({ ...part, end: next ?? part.end })
-        if (next !== undefined) return `${cf}:${Buffer.from(next).toString("hex")}`
+        if (next !== undefined) return `${cf}:${next.toHex()}`
       }
     }
     return endPosition

@@ -90,7 +90,7 @@ const checkRows = (files: Files, table: DigestTable, position: string): string =
   let leftBytes = checkLimits.stepBytes
   for (const cf of taggedFamilies.slice(first)) {
     for (const digest of table.overlapping({ cf, start: Buffer.from(cf === name ? hex : "", "hex"), end: undefined })) {
-      if (leftBytes <= 0) return `${cf}:${Buffer.from(digest.start).toString("hex")}`
+      if (leftBytes <= 0) return `${cf}:${digest.start.toHex()}`
       checkRange(files, digest)
       leftBytes -= digest.bytes + digest.rows * rowBytes
     }

@@ -10,15 +10,14 @@ import type { EngineChange, EngineReader, EngineScan } from "./PlainEngine.ts"
 type Entry = readonly [key: Uint8Array, value: Uint8Array]
 
 const shownBytesMax = 16
-const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
 /** Formats bytes as a short text that differs for different bytes. */
 export const show = (bytes: Uint8Array | undefined): string => {
   if (bytes === undefined) return "absent"
   if (!isBytes(bytes)) throw new TypeError(`expected a Uint8Array, and found ${String(bytes)}`)
-  if (bytes.length <= shownBytesMax) return `<${hex(bytes)}>`
+  if (bytes.length <= shownBytesMax) return `<${bytes.toHex()}>`
   const hash = createHash("sha256").update(bytes).digest("hex").slice(0, 12)
-  return `<${hex(bytes.subarray(0, shownBytesMax))}… ${bytes.length} bytes, hash ${hash}>`
+  return `<${bytes.subarray(0, shownBytesMax).toHex()}… ${bytes.length} bytes, hash ${hash}>`
 }
 
 /** A scan that covers all keys. As in a real store, the first byte of every key lies in this range. */
@@ -48,15 +47,15 @@ export class Model implements EngineReader {
     const entries = new Map(this.entries)
     for (const change of changes) {
       if (change.type === "put")
-        entries.set(hex(change.key), [new Uint8Array(change.key), new Uint8Array(change.value)])
-      else if (change.type === "delete") entries.delete(hex(change.key))
+        entries.set(change.key.toHex(), [new Uint8Array(change.key), new Uint8Array(change.value)])
+      else if (change.type === "delete") entries.delete(change.key.toHex())
       else for (const [name, [key]] of entries) if (isIn(key, change)) entries.delete(name)
     }
     return new Model(entries)
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.entries.get(hex(key))?.[1]
+    return this.entries.get(key.toHex())?.[1]
   }
 
   scan(range: EngineScan): Array<Entry> {

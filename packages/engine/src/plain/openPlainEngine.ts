@@ -1,7 +1,7 @@
 /** Wraps a plain engine in an `EngineService`, and guarantees the order of calls that PlainEngine.ts describes. */
 import { readdirSync, statfsSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf } from "@reefkv/disk"
+import { codeOf, messageOf } from "@reefkv/disk/internal"
 import { Effect, type Scope, Semaphore } from "effect"
 import { allFamilies } from "../ColumnFamily.ts"
 import type { EngineService, EngineStats, KeyRange, RangeEstimate, ReadView } from "../Engine.ts"
@@ -24,7 +24,7 @@ const reasons: Readonly<Record<string, EngineErrorReason>> = {
 
 const errorOf = (kind: string, path: string, what: string, cause: unknown): EngineError => {
   if (cause instanceof EngineError) return cause
-  const message = `${what} of the engine "${kind}" failed: ${cause instanceof Error ? cause.message : String(cause)}`
+  const message = `${what} of the engine "${kind}" failed: ${messageOf(cause)}`
   return new EngineError({ reason: reasons[String(codeOf(cause))] ?? "io", message, path, cause })
 }
 

@@ -3,6 +3,7 @@
  * changed files are unusable, for example because only one of several has been replaced, or a file is half written.
  */
 import { statSync } from "node:fs"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect, References } from "effect"
 
 export interface FileValue<A> {
@@ -62,7 +63,7 @@ export const makeFileValue = Effect.fnUntraced(function* <A, E>({
         problems = []
         if (changed !== undefined) log(Effect.logInfo(changed))
       } catch (error) {
-        const why = error instanceof Error ? error.message : String(error)
+        const why = messageOf(error)
         problems = [`${unusable}: ${why}`]
         log(Effect.logError(`${unusable}: ${why}`))
       }

@@ -3,7 +3,7 @@
  * answers UNAUTHENTICATED before it starts the request. A caller can therefore renew the token and retry any request,
  * even one that is not idempotent.
  */
-import { timeoutText } from "@reefkv/wire/internal"
+import { messageOf, timeoutText } from "@reefkv/wire/internal"
 import { Data, Effect, Semaphore } from "effect"
 
 /** The program's token function has failed, or has returned text that cannot be a token. */
@@ -52,7 +52,7 @@ export const makeTokenSource = Effect.fnUntraced(function* (
       if (typeof token !== "string") throw new Error(`expected a string, got ${typeof token}`)
       return token
     },
-    catch: (error) => new TokenError({ message: error instanceof Error ? error.message : String(error) })
+    catch: (error) => new TokenError({ message: messageOf(error) })
   }).pipe(Effect.flatMap(checked))
   let token = yield* take
   const takeInTime = Effect.timeoutOrElse(take, {

@@ -3,6 +3,7 @@
  * not delay the retry after a leader change. The caller waits, and provides the deadline and the random numbers. The
  * values follow client-go `internal/retry`; they are shorter where a store restarts quickly.
  */
+import { doubledMs } from "@reefkv/wire/internal"
 
 /** Waits `baseMs`, then twice as long each time, up to `capMs`. With `jitter` half of each wait is random. */
 export interface BackoffSchedule {
@@ -60,7 +61,7 @@ export class Backoff {
   next(schedule: BackoffSchedule, random: number): number {
     const attempt = this.attempts.get(schedule.name) ?? 0
     this.attempts.set(schedule.name, attempt + 1)
-    const full = Math.min(schedule.capMs, schedule.baseMs * 2 ** Math.min(attempt, 30))
+    const full = doubledMs(schedule.baseMs, attempt, schedule.capMs)
     const wait = schedule.jitter ? full / 2 + (full / 2) * random : full
     this.totalMs += wait
     return wait

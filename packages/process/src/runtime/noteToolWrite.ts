@@ -3,6 +3,7 @@
  * so the archive lacks its changes, and the status must show that.
  */
 import { terminalLine } from "@reefkv/wire"
+import { messageOf } from "@reefkv/wire/internal"
 import { Console, Effect, type Scope } from "effect"
 
 /**
@@ -16,7 +17,7 @@ export const noteToolWrite = (tool: string, directory: string): Effect.Effect<vo
     const { markUnattended } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
     const to = yield* Effect.try({
       try: () => markUnattended(directory, problem, { onlyIfClosed: true }),
-      catch: (error) => `the status of the backup cannot be saved: ${error instanceof Error ? error.message : error}`
+      catch: (error) => `the status of the backup cannot be saved: ${messageOf(error)}`
     })
     if (to === undefined) return
     yield* warn(`the backup to ${to} is stalled until a program opens ${directory} with the option backup`)

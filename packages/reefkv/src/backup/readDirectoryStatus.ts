@@ -5,6 +5,7 @@
 import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
 import { errorIn } from "@reefkv/database/internal"
 import type { BackupStatus } from "@reefkv/database/internal/api"
+import { messageOf } from "@reefkv/wire/internal"
 import { backupAsOf } from "@reefkv/wire/internal/backupReport"
 import { statusOfAll } from "./BackupAlarm.ts"
 
@@ -26,6 +27,6 @@ export const readDirectoryStatus = (
     const reports = readReports(directory).map((report) => backupAsOf(report, Date.now()))
     return statusOfAll(reports, "directory")
   } catch (error) {
-    throw errorIn("backupStatus", error instanceof Error ? error.message : String(error), "refused")
+    throw errorIn("backupStatus", messageOf(error), "refused")
   }
 }

@@ -193,7 +193,7 @@ const apply = async (txn: KvTransaction, mutation: denokv.Mutation, timestamp: b
 
 /** The versionstamp in hex as a string part of Deno's keys. */
 const suffixOf = (timestamp: bigint): Uint8Array => {
-  const text = Buffer.from(versionstampOf(timestamp)).toString("hex")
+  const text = versionstampOf(timestamp).toHex()
   return Buffer.concat([Buffer.of(2), Buffer.from(text), Buffer.of(0)])
 }
 

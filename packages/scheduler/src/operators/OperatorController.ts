@@ -6,6 +6,7 @@
  * A merge is registered as the operator of its source region, and also reserves its target region.
  */
 import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
+import { doubledMs } from "@reefkv/wire/internal"
 import type { Influence, OperatorKind, RunningOperators } from "../cluster/ClusterView.ts"
 import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
 import { confVerOf, covers, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
@@ -293,7 +294,7 @@ export class OperatorController implements RunningOperators {
       sent.version === versionOf(region.meta) &&
       sent.confVer === confVerOf(region.meta)
     const { operatorResendMs } = this.options.config()
-    if (same && nowMs - sent.atMs < Math.min(operatorResendMs, (operatorResendMs / 8) * 2 ** sent.repeats)) return
+    if (same && nowMs - sent.atMs < doubledMs(operatorResendMs / 8, sent.repeats, operatorResendMs)) return
     operator.sent = {
       step: operator.currentStep,
       leaderPeerId: region.leader.id,

@@ -5,6 +5,7 @@
 import type { KeyObject } from "node:crypto"
 import { tokenHeader } from "@reefkv/grpc"
 import { verifyToken } from "@reefkv/grpc/tokens"
+import { messageOf } from "@reefkv/wire/internal"
 import { Client, certificateText } from "./Client.ts"
 import { Claims, decode, decodeStrictly, Grant } from "./Grant.ts"
 import { TokenTime } from "./TokenTime.ts"
@@ -117,6 +118,6 @@ const readToken = (keys: ReadonlyArray<KeyObject>, header: string): Client | str
     const { exp, rights, sub } = decode(Claims, claims)
     return Client.ofToken(sub, decodeStrictly(Grant, rights), exp * 1_000)
   } catch (error) {
-    return `the token has no valid rights: ${error instanceof Error ? error.message : String(error)}`
+    return `the token has no valid rights: ${messageOf(error)}`
   }
 }

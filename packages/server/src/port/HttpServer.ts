@@ -17,7 +17,7 @@ import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Serv
 import type { Socket } from "node:net"
 import { hostname } from "node:os"
 import { certificateNameOf } from "@reefkv/grpc"
-import { isPageOfUnknownHost } from "@reefkv/wire/internal"
+import { isPageOfUnknownHost, messageOf } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import {
   type PacedWriter,
@@ -365,7 +365,7 @@ export const makeHttpServer = Effect.fnUntraced(function* (
         else {
           counters.failures++
           const error = Cause.squash(exit.cause)
-          answer(response, json(`internal error: ${error instanceof Error ? error.message : String(error)}`, 500))
+          answer(response, json(`internal error: ${messageOf(error)}`, 500))
         }
       })
     })

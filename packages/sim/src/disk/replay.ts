@@ -38,6 +38,7 @@ import {
   drawFlip,
   Rng
 } from "@reefkv/sim-world/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Exit, Scope } from "effect"
 import { journalOf, lengthOf, logDatabaseBytes, logJournalOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
@@ -163,10 +164,7 @@ class Replay {
             this.tryRot([])
           }
         } catch (cause) {
-          throw new Error(
-            `call ${i} of ${calls.length}, ${call.type}: ${cause instanceof Error ? cause.message : cause}`,
-            { cause }
-          )
+          throw new Error(`call ${i} of ${calls.length}, ${call.type}: ${messageOf(cause)}`, { cause })
         }
       }
       if (this.sqlite !== undefined) this.compare("at the end")

@@ -15,6 +15,7 @@ import { copyRunningStore, dumpView, makeMirrorEngine } from "@reefkv/engine/tes
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { type Binding, openRocksdbEngine, type RocksdbEngineHandle } from "@reefkv/engine-rocksdb"
 import { batchOf, type DiskCall, Rng } from "@reefkv/sim-world/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { journalOf, lengthOf, loseTail } from "./journalFiles.ts"
 import { lostCalls } from "./lostCalls.ts"
@@ -68,7 +69,7 @@ class RocksdbReplay {
           this.do(call)
           if (this.rocksdb !== undefined && rng.chance(options.copies / calls.length)) this.tryCrash()
         } catch (cause) {
-          const problem = cause instanceof Error ? cause.message : cause
+          const problem = messageOf(cause)
           throw new Error(`call ${i} of ${calls.length}, ${call.type}: ${problem}`, { cause })
         }
       }

@@ -16,6 +16,7 @@ import { lowerRocksdbLimits, tinyRocksdbOptions } from "@reefkv/engine-rocksdb/i
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { lowerSqliteLimits, tinySqliteOptions } from "@reefkv/engine-sqlite/internal/testing"
 import { batchOf, type DiskCall, Rng } from "@reefkv/sim-world/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Exit, Scope } from "effect"
 import { lostCalls } from "./lostCalls.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
@@ -88,7 +89,7 @@ class TinyReplay {
       }
       this.reopen(false)
     } catch (cause) {
-      const problem = cause instanceof Error ? cause.message : cause
+      const problem = messageOf(cause)
       throw new Error(`${this.real.engine.kind} with tiny limits, call ${at} of ${calls.length}: ${problem}`, { cause })
     } finally {
       Effect.runSync(Scope.close(this.scope, Exit.void))

@@ -1,6 +1,7 @@
 /** Runs a seed, and then replays its disk calls on SQLite, on RocksDB and on the memory engine. */
 import { loadBinding } from "@reefkv/engine-rocksdb"
 import type { DiskCall } from "@reefkv/sim-world/internal"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { type RunHooks, type RunResult, runSeed } from "../runSeed.ts"
 import type { Workload } from "../Workload.ts"
@@ -23,7 +24,7 @@ export const runMirrored = (workload: Workload, seed: number, hooks: RunHooks = 
   } catch (error) {
     return {
       ...result,
-      failure: `with --engine mirror: ${error instanceof Error ? error.message : String(error)}`
+      failure: `with --engine mirror: ${messageOf(error)}`
     }
   }
 }

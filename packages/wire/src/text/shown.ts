@@ -13,7 +13,7 @@ export const shown = (value: unknown): string => {
 const written = (value: unknown): string => {
   if (typeof value === "string") return JSON.stringify(value.slice(0, shownLengthMax))
   if (typeof value === "bigint") return `${value}n`
-  if (isBytes(value)) return `0x${Buffer.from(value.subarray(0, shownLengthMax)).toString("hex")}`
+  if (isBytes(value)) return `0x${value.subarray(0, shownLengthMax).toHex()}`
   // An array is not passed to `String`, which would recurse into all nested arrays.
   return Array.isArray(value) ? "an array" : textOf(value)
 }

@@ -1,5 +1,6 @@
 import type { ClusterState } from "@reefkv/server/dashboard"
 import { createContext, useContext, useEffect, useState } from "react"
+import { messageOf } from "./api.ts"
 import { asSeen } from "./asSeen.ts"
 
 /** The cluster that the page shows. Only views below the first state use it. */
@@ -37,7 +38,7 @@ export const usePolled = <A>(
           setLoaded((before) => ({
             key,
             value: before.key === key ? before.value : undefined,
-            error: String(error instanceof Error ? error.message : error)
+            error: messageOf(error)
           }))
       }
       if (!gone) timer = setTimeout(again, typeof intervalMs === "number" ? intervalMs : intervalMs(value))

@@ -1,6 +1,7 @@
 /** Distinguishes a failed read from proven corruption, and defines the backoff for retrying the read. */
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import { isCorruption, isShortage, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
+import { doubledMs } from "@reefkv/wire/internal"
 
 /**
  * True if a page could not be read. That proves no damage, because a transient fault of a healthy disk looks the same.
@@ -67,4 +68,4 @@ export const failedChecksMax = 6
 const firstRetryMs = 250
 export const retryMsMax = 8_000
 
-export const retryDelayMs = (failures: number): number => Math.min(retryMsMax, firstRetryMs * 2 ** (failures - 1))
+export const retryDelayMs = (failures: number): number => doubledMs(firstRetryMs, failures - 1, retryMsMax)

@@ -19,6 +19,7 @@
 import { type EngineError, WriteBatch } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"
 import { epochOf, formatPeer, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
+import { messageOf } from "@reefkv/wire/internal"
 import { Cause, Effect, Stream } from "effect"
 import type { Message, Ready, Snapshot } from "../../raft/index.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
@@ -100,7 +101,7 @@ const whyFailed = (answer: WorkerAnswer<number, unknown>): string | undefined =>
   if (answer._tag === "Done") return undefined
   if (answer._tag === "Cancelled") return answer.reason === "closed" ? "the store is stopping" : "the store is too busy"
   const error = Cause.squash(answer.cause)
-  return error instanceof Error ? error.message : String(error)
+  return messageOf(error)
 }
 
 const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {

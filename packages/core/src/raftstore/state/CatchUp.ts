@@ -10,6 +10,7 @@
  * writes exceed that bound, the attempt has failed, and the next one waits.
  */
 import type { PeerId, RegionId } from "@reefkv/wire"
+import { doubledMs } from "@reefkv/wire/internal"
 import { slowTransferMs, type Transfer } from "../workers/snapshot/Transfer.ts"
 
 /**
@@ -114,7 +115,7 @@ export class CatchUp {
     this.onFailed(reason, nowMs)
     const attemptMs = nowMs - this.transfer.startedMs
     this.reached = index
-    this.pausedUntilMs = nowMs + Math.min(outrunPauseMsMax, attemptMs * 2 ** Math.min(this.outruns++, 30))
+    this.pausedUntilMs = nowMs + doubledMs(attemptMs, this.outruns++, outrunPauseMsMax)
     this.lastWrite = { index, atMs: nowMs, quietMs: Math.min(attemptMs, slowTransferMs) }
   }
 

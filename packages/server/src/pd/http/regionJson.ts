@@ -8,7 +8,7 @@ import { diskOf } from "../../monitoring/diskOf.ts"
 const MIB = 1024 * 1024
 
 /** Keys are upper-case hex, because JSON text cannot hold all bytes. */
-const hexKey = (key: Uint8Array): string => Buffer.from(key).toString("hex").toUpperCase()
+const hexKey = (key: Uint8Array): string => key.toHex().toUpperCase()
 
 const roleNames: { readonly [role: number]: string } = {
   [metapb.PeerRole.Voter]: "Voter",

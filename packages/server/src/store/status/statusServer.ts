@@ -5,6 +5,7 @@
 import type { PeerProgress } from "@reefkv/core"
 import type { ListenError } from "@reefkv/grpc"
 import { compareBytes, fromHex } from "@reefkv/wire"
+import { messageOf } from "@reefkv/wire/internal"
 import { Effect, type Scope } from "effect"
 import { refusalOfCall } from "../../access/guardBindings.ts"
 import { PortAccess } from "../../access/PortAccess.ts"
@@ -119,7 +120,7 @@ const regionLog = Effect.fnUntraced(function* (source: StatusSource, { query }: 
   const range = { from: yield* number("from"), limit: (yield* number("limit")) ?? LOG_ENTRIES }
   const entries = yield* Effect.try({
     try: () => source.router.log(regionId, range),
-    catch: (error) => new HttpRefusal(500, error instanceof Error ? error.message : String(error))
+    catch: (error) => new HttpRefusal(500, messageOf(error))
   })
   return entries === undefined ? yield* refuse(404, `region ${regionId} has no peer on this store`) : json(entries)
 })
