@@ -9,6 +9,7 @@ const region = { id: 7, start_key: "", end_key: "", epoch: { conf_ver: 3, versio
 const replica = {
   ...region,
   ...{ peer_id: 11, leader_peer_id: 11, role: "follower", term: 1, damage: null },
+  ...{ is_voting: false, mismatch: null, merging_into: null },
   ...{ applied_index: 9, commit_index: 9, last_index: 9, last_term: 1, truncated_index: 0 },
   ...{ approximate_bytes: 0, approximate_keys: 0 }
 }
