@@ -3,14 +3,13 @@
  * cannot notice it. Instead, a transaction must commit before the earliest expiry time among the live rows and counters
  * that it has read. A transaction that misses this limit is retried.
  */
-import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import type { CommitLimit, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
 import { later } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 
 /** A snapshot, a transaction, or a buffer in front of the transaction `inner`. */
-export interface ExpiryReader
-  extends Pick<KvSnapshot, "timestamp">,
-    Partial<Pick<KvTransaction, "isolation" | "limitCommit">> {
+export interface ExpiryReader extends Pick<KvSnapshot, "timestamp">, Pick<KvTransaction, "isolation"> {
+  limitCommit?(limit: CommitLimit): void
   readonly inner?: ExpiryReader
 }
 
