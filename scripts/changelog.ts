@@ -39,14 +39,11 @@ const versionAfter = ([major = 0, minor = 0, patch = 0]: ReadonlyArray<number>, 
 export const withRelease = (changelog: string, version: string, date: string): string =>
   changelog.replace(heading, `## Unreleased\n\n## ${version} (${date})\n`)
 
-/** The breaking changes that the changelog lists above the release `version`, such as `0.13`, each as one line. */
-export const breaksSince = (changelog: string, version: string): ReadonlyArray<string> => {
+/** The changes that the changelog lists above the release `version`, such as `0.13`, each as one line. */
+export const changesSince = (changelog: string, version: string): ReadonlyArray<string> => {
   const end = changelog.indexOf(`\n## ${version}.`)
   if (end < 0) throw new Error(`CHANGELOG.md has no heading for the release ${version}`)
-  return (
-    changelog
-      .slice(0, end)
-      .replace(/\n +/g, " ")
-      .match(/^- Breaking: .*/gm) ?? []
-  )
+  return changelog.slice(0, end).replace(/\n +/g, " ").match(/^- .*/gm) ?? []
 }
+
+export const isBreak = (change: string): boolean => change.startsWith("- Breaking: ")

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { breaksSince } from "./changelog.ts"
+import { changesSince, isBreak } from "./changelog.ts"
 import { apiPage } from "./reference/apiPage.ts"
 import { entriesOf } from "./reference/declarations.ts"
 import { table } from "./reference/markdown.ts"
@@ -39,7 +39,8 @@ const files = {
 
 const changelogWith = (line) =>
   `## Unreleased (0.3.0)\n\n${line}\n\n## 0.2.0 (2026-01-01)\n\n- Breaking: \`close\` is gone.\n`
-const goneWith = (line, released, present) => unannounced(released, present, breaksSince(changelogWith(line), "0.2"))
+const goneWith = (line, released, present) =>
+  unannounced(released, present, changesSince(changelogWith(line), "0.2").filter(isBreak))
 
 test.each([
   ["reefkv Db#close", "`db.close()`", "`closeAll`, `disclose`, `close-all`, `--close` and close"],

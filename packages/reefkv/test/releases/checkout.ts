@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process"
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs"
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
+import { changesSince } from "../../../../scripts/changelog.ts"
 
 const root = join(import.meta.dir, "../../../..")
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "reefkv-releases")
@@ -16,6 +17,12 @@ export const hasCommit = (commit: string): boolean =>
 /** A file of the previous release. `path` is relative to the repository's root. */
 export const releasedText = (path: string): string =>
   execFileSync("git", ["show", `${previousRelease.commit}:${path}`], { cwd: root, encoding: "utf8" })
+
+/** The changelog's lines since the previous release that contain the text. */
+export const changesWith = (text: string): ReadonlyArray<string> =>
+  changesSince(readFileSync(join(root, "CHANGELOG.md"), "utf8"), previousRelease.version).filter((line) =>
+    line.includes(text)
+  )
 
 /** The folder with the installed sources of a release. It is kept between runs and clones. */
 export const checkoutOf = async (commit: string): Promise<string> => {

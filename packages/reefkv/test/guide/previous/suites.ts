@@ -1,0 +1,112 @@
+/** The previous release's examples, with the tests that ran them in that release. All paths and patterns refer to its commit. */
+
+export interface Suite {
+  readonly name: string
+  /** The pages and programs. */
+  readonly examples: ReadonlyArray<string>
+  /** Matches the languages of the code blocks that the tests run. Without it, the whole file is the example. */
+  readonly blocks?: RegExp
+  /** The test files, and their helpers that depend on the text of the examples. All other files are today's. */
+  readonly tests: string
+  /** Selects tests by their names. */
+  readonly only?: string
+}
+
+const guides = (names: string): string => `docs/guide/{${names}}.md`
+const library = "packages/reefkv/test"
+
+export const suites: ReadonlyArray<Suite> = [
+  {
+    name: "programs",
+    examples: [
+      "packages/reefkv/README.md",
+      "docs/reference/{collections,reports}.md",
+      guides("adapters,collections,deploys,effect,expiry,from-sql,jobs,live,simulate,sql,tenants,transactions,watches")
+    ],
+    blocks: /^ts$/,
+    tests: `${library}/guide/readme.system.test.ts`
+  },
+  { name: "README", examples: ["README.md"], blocks: /^ts$/, tests: `${library}/guide/mainReadme.system.test.ts` },
+  {
+    name: "README commands",
+    examples: ["README.md"],
+    blocks: /^(sh|toml)$/,
+    tests: `${library}/{guide/readmeCommands.system.test,readmeCommands}.ts`
+  },
+  // The examples of this page are the rows of its tables.
+  { name: "from SQL", examples: [guides("from-sql")], tests: `${library}/guide/fromSql.test.ts` },
+  {
+    name: "find a bug",
+    examples: [guides("find-a-bug")],
+    blocks: /^ts$/,
+    tests: `${library}/mistakes/guide.system.test.ts`
+  },
+  {
+    name: "use",
+    examples: [guides("use")],
+    blocks: /^(sh|ts)$/,
+    tests: `${library}/guide/{guides.system.test.ts,use.ts,Reader.ts,house.sh}`,
+    only: "use.md"
+  },
+  {
+    name: "operate",
+    examples: [guides("backup,monitoring,operate,recovery,schedulers,security,space")],
+    blocks: /^(sh|ts)$/,
+    tests: `${library}/guide/{guides.system.test.ts,operate.ts,Reader.ts,house.sh}`,
+    only: "operate.md"
+  },
+  {
+    name: "scale down",
+    examples: [guides("operate")],
+    blocks: /^sh$/,
+    tests: `${library}/cli/scaleDown.system.test.ts`
+  },
+  {
+    name: "rights",
+    examples: [guides("security")],
+    blocks: /^(sh|toml|ts)$/,
+    tests: `${library}/guide/secureGuide.system.test.ts`
+  },
+  {
+    name: "continuous backup",
+    examples: [guides("continuous-backup")],
+    blocks: /^(sh|ts)$/,
+    tests: `${library}/backup/guide{.system.test,Cluster.system.test,Story}.ts`
+  },
+  {
+    name: "move to TiKV",
+    examples: [guides("move-to-tikv")],
+    blocks: /^(sh|ts)$/,
+    tests: `${library}/{backup/moveGuide.system.test,guide/Reader}.ts`
+  },
+  {
+    name: "rolling upgrade",
+    examples: [guides("upgrade")],
+    blocks: /^sh$/,
+    tests: "apps/playground/test/upgrade.system.test.ts"
+  },
+  {
+    name: "frameworks",
+    examples: [guides("frameworks")],
+    blocks: /^tsx?$/,
+    tests: `${library}/frameworks/{sharedModules.test,next.system.test,application,checks,Feed,guide,nextTemplate}.ts`
+  },
+  ...[
+    ["chat", "chat.ts"],
+    ["conduit", "conduit/*.ts"],
+    ["guestbook", "guestbook.ts"],
+    ["jobs", "jobs.ts"],
+    ["logEngine", "engine/logEngine.ts"],
+    ["shop", "shop.ts"]
+  ].map(([name, files]) => ({
+    name,
+    examples: [`examples/${files}`],
+    tests: `examples/test/{${name}.*test,program}.ts`
+  }))
+]
+
+/** Pages whose code blocks are fragments, or need other languages or tools. The check of names covers their commands and options. */
+export const withoutSuite: ReadonlyArray<string> = [
+  guides("archives,embedded-cluster,import-export,kubernetes,placement,restore,status,test,tikv-programs"),
+  "docs/reference/{api,command-line,moving}.md"
+]
