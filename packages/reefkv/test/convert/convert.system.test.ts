@@ -1,4 +1,4 @@
-/** `ctl convert`: round trips, refusals, interruptions, and what 0.6 makes of both directories. */
+/** `ctl convert`: round trips, refusals, interruptions, and what the previous release makes of both directories. */
 
 import { Database } from "bun:sqlite"
 import { expect, test } from "bun:test"
@@ -26,7 +26,7 @@ import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { runAt } from "../../../ctl/test/support/runCtl.ts"
 import { MemoryEngine } from "../../../engine-memory/src/index.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
-import { checkoutOf, hasCommit } from "../releases/checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { centurySeconds, rawPairs } from "../releases/sample.ts"
 import { changeFile, salvage, scratch } from "../salvage/support.ts"
 import { convert, failingAt, logEngine, undo, withLogEngine, withStore } from "./support.ts"
@@ -339,21 +339,23 @@ test("a failed sync of the retirement leaves the mark, and the target closed", a
   expect([accepts(files.source, "sqlite"), accepts(files.target, "sqlite")]).toEqual([true, false])
 })
 
-test.skipIf(!hasCommit("384ad4f6"))("0.6 refuses a retired source and an unfinished target", async () => {
-  using files = scratch()
-  const released = await checkoutOf("384ad4f6")
-  const at = (name: string) => join(files.root, name)
-  await (await open(at("db"))).close()
-  await fillStore(at("lone"))
-  await expect(convert(at("db"), at("db-begun"), "rocksdb", failingAt(3))).rejects.toThrow("injected")
-  for (const name of ["db", "lone"]) {
-    const failing = convert(at(name), at(`${name}-copy`), "sqlite", ({ action }) => {
-      if (action === "publish") throw new Error("injected")
-    })
-    await expect(failing).rejects.toThrow("injected")
-  }
-  const before = directoryBytes(files.root)
-  const program = `
+test.skipIf(!hasCommit(previousRelease.commit))(
+  "the previous release refuses a retired source and an unfinished target",
+  async () => {
+    using files = scratch()
+    const released = await checkoutOf(previousRelease.commit)
+    const at = (name: string) => join(files.root, name)
+    await (await open(at("db"))).close()
+    await fillStore(at("lone"))
+    await expect(convert(at("db"), at("db-begun"), "rocksdb", failingAt(3))).rejects.toThrow("injected")
+    for (const name of ["db", "lone"]) {
+      const failing = convert(at(name), at(`${name}-copy`), "sqlite", ({ action }) => {
+        if (action === "publish") throw new Error("injected")
+      })
+      await expect(failing).rejects.toThrow("injected")
+    }
+    const before = directoryBytes(files.root)
+    const program = `
     const { open } = await import("@reefkv/client")
     const { Effect, Layer } = await import("effect")
     const { engineFactory } = await import(${JSON.stringify(join(released, "packages/engine-sqlite/src/index.ts"))})
@@ -362,8 +364,14 @@ test.skipIf(!hasCommit("384ad4f6"))("0.6 refuses a retired source and an unfinis
     for (const directory of ${JSON.stringify(["lone", "lone-copy"].map(at))})
       await show(Effect.runPromise(Effect.scoped(Layer.build(engineFactory.layer({ directory })))))
     process.exit()`
-  const child = Bun.spawn([process.execPath, "-e", program], { cwd: join(released, "packages/ctl"), stderr: "inherit" })
-  const expected = ['"retired conversion', "contains engine", "contains engine", '"retired conv', '"unfinished conv']
-  expect((await child.stdout.text()).trim().split("\n")).toEqual(expected.map((part) => expect.stringContaining(part)))
-  expect(directoryBytes(files.root)).toEqual(before)
-})
+    const child = Bun.spawn([process.execPath, "-e", program], {
+      cwd: join(released, "packages/ctl"),
+      stderr: "inherit"
+    })
+    const expected = ['"retired conversion', "contains engine", "contains engine", '"retired conv', '"unfinished conv']
+    expect((await child.stdout.text()).trim().split("\n")).toEqual(
+      expected.map((part) => expect.stringContaining(part))
+    )
+    expect(directoryBytes(files.root)).toEqual(before)
+  }
+)

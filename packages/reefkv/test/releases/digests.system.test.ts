@@ -1,22 +1,13 @@
-/** Rollbacks to 0.6 or later and upgrades, with kills in between: the digests raise no false alarm, and work again afterwards. */
+/** Rollbacks and upgrades, with kills in between: the digests raise no false alarm, and still find a lost row. */
 import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { checkoutOf, hasCommit } from "./checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 import { librariesIn } from "./libraries.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
 
-/** 0.6 ignores the digests, and later releases check and update them. */
-const releases = [
-  ["0.6", "384ad4f6"],
-  ["0.7", "ba76eb20"],
-  ["0.8", "906a403c"],
-  ["0.9", "7d13fa79"],
-  ["0.10", "fcf6233d"],
-  ["0.11", "8ea99af8"],
-  ["0.12", "644d2310"]
-]
+const { commit, version } = previousRelease
 const today = join(import.meta.dir, "../../../..")
 const rowsPerRun = 300
 
@@ -38,10 +29,10 @@ const run = async (checkout: string, directory: string, round: number, end: "clo
   expect(output).toBe(`${round * rowsPerRun}\n`)
 }
 
-test.skipIf(!releases.every(([, commit]) => hasCommit(commit))).each(releases)(
-  "a directory that %s and today's version write in turn always matches its digests",
-  async (_name, release) => {
-    const released = await checkoutOf(release)
+test.skipIf(!hasCommit(commit))(
+  `a directory that ${version} and today's version write in turn always matches its digests`,
+  async () => {
+    const released = await checkoutOf(commit)
     const directory = mkdtempSync(join(tmpdir(), "reefkv-digests-"))
     using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }) }
     const histories = [

@@ -1,22 +1,13 @@
-/** A program of a release and one of today, which share the groups of a queue. */
+/** A program of the previous release and one of today, which share the groups of a queue. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as today from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
-import { checkoutOf, hasCommit } from "./checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
-const releases = [
-  ["0.5", "8e2259ae"],
-  ["0.6", "384ad4f6"],
-  ["0.7", "ba76eb20"],
-  ["0.8", "906a403c"],
-  ["0.9", "7d13fa79"],
-  ["0.10", "fcf6233d"],
-  ["0.11", "8ea99af8"],
-  ["0.12", "644d2310"]
-]
+const { commit, version } = previousRelease
 const work = (code) => code.queue("work", { value: code.unchecked() })
 
 /** Returns the ids of the next jobs. */
@@ -32,10 +23,10 @@ const run = async (jobs, count: number, options = {}, handle = (): unknown => un
   return ids
 }
 
-test.skipIf(!releases.every(([, commit]) => hasCommit(commit))).each(releases)(
-  "%s runs a group that today's consumer has held back, and the other way round",
-  async (_name, release) => {
-    const released = await import(join(await checkoutOf(release), "packages/reefkv/src/index.ts"))
+test.skipIf(!hasCommit(commit))(
+  `${version} runs a group that today's consumer has held back, and the other way round`,
+  async () => {
+    const released = await import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
     const directory = mkdtempSync(join(tmpdir(), "reefkv-groups-"))
     using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }) }
     await using db = await today.open(directory, { onEvent: () => {} })

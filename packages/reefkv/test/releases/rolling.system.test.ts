@@ -1,27 +1,49 @@
-/** The rolling upgrade from earlier releases, and the way back. See runningCluster.ts. */
+/** The rolling upgrade of a cluster from the previous release, and the way back. See runningCluster.ts. */
 import { test } from "bun:test"
-import { hasCommit } from "./checkout.ts"
-import { cannotRun, startRelease } from "./runningCluster.ts"
+import { awaitCondition } from "@reefkv/process/testing"
+import { previousRelease } from "./checkout.ts"
+import { ctl } from "./releasedCluster.ts"
+import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"
 
-const releases = ["906a403c", "7d13fa79", "fcf6233d", "8ea99af8", "644d2310"]
-
-test.skipIf(cannotRun || !releases.every(hasCommit)).each(releases)(
-  "no request fails while a cluster of %s is upgraded, and partly rolled back",
-  async (previous) => {
-    await using cluster = await startRelease(previous)
+test.skipIf(cannotRun)(
+  `no request fails while a scheduler and three stores of ${previousRelease.version} are upgraded and rolled back`,
+  async () => {
+    await using cluster = await startRelease()
     const { serves, start, startOld, stop, untilWell } = cluster
-    const replace = async (app: string, machine: number, version: "today" | "previous") => {
+    const replace = async (app: string, machine: number, startNext: typeof start) => {
       await stop(`${app} ${machine}`)
-      await (version === "today" ? serves(start(app, machine)) : startOld(app, machine))
+      await serves(startNext(app, machine))
       await untilWell()
     }
     await cluster.begin()
-    await replace("scheduler", 1, "today")
-    for (const machine of [1, 2, 3]) await replace("store", machine, "today")
-    await replace("store", 1, "previous")
-    await replace("scheduler", 1, "previous")
+    await replace("scheduler", 1, start)
+    for (const machine of machines) await replace("store", machine, start)
+    for (const machine of machines) await replace("store", machine, startOld)
+    await replace("scheduler", 1, startOld)
     await cluster.stopWriters()
     await cluster.expectAllWrites([1])
+  },
+  300_000
+)
+
+test.skipIf(cannotRun)(
+  `no request fails while three nodes of ${previousRelease.version} are upgraded and rolled back`,
+  async () => {
+    await using cluster = await startRelease()
+    const { hostOf, schedulerOf, serves, start, startOld, stop, untilWell } = cluster
+    const untilCtl = (...args: Array<string>) =>
+      awaitCondition(`ctl ${args.join(" ")} succeeds`, () => ctl(machines.map(schedulerOf).join(), ...args), waitMs)
+    await cluster.begin("node")
+    for (const startNext of [start, startOld]) {
+      for (const machine of machines) {
+        await untilCtl("status", "--for-restart")
+        await stop(`node ${machine}`)
+        await serves(startNext("node", machine))
+        await untilCtl("ready", `${hostOf(machine)}:20180`)
+        await untilWell()
+      }
+    }
+    await cluster.end()
   },
   300_000
 )

@@ -1,28 +1,26 @@
 /**
- * A running cluster of a release, with one scheduler, is replaced process by process and grows to three schedulers, by the steps
- * of docs/guide/upgrade.md. Clients of both versions write meanwhile, and know only the first scheduler's address.
+ * A running cluster of the previous release is replaced process by process, by the steps of docs/guide/upgrade.md.
+ * Clients of both versions write meanwhile, and know only the first scheduler's address.
  */
 import { expect } from "bun:test"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, fetchJson, flagArgs, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { checkoutOf, hasCommit } from "./checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
-export const release = "646aee5a"
-const command = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const today = join(import.meta.dir, "../../../..")
 export const machines = [1, 2, 3]
 export const waitMs = 120_000
-export const cannotRun = process.platform !== "linux" || !hasCommit(release)
+export const cannotRun = process.platform !== "linux" || !hasCommit(previousRelease.commit)
 
-export const startRelease = async (commit = release) => {
-  const old = await checkoutOf(commit)
+export const startRelease = async () => {
+  const old = await checkoutOf(previousRelease.commit)
   const workplace = makeWorkplace()
   // The ports are fixed, so each run of the tests has its own addresses.
   const hostOf = (machine) => `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.${machine}`
   const schedulerOf = (machine) => `${hostOf(machine)}:2379`
   const folder = (name) => join(workplace.directory, name)
   const processes = new Map()
-  const spawn = (name, main, args) => processes.set(name, spawnProcess({ name, main, args })).get(name)
   const serves = (started) => started.waitForLine(/listening on/, waitMs)
   const flags = {
     scheduler: (machine) => ({
@@ -35,10 +33,15 @@ export const startRelease = async (commit = release) => {
       "pd.endpoints": schedulerOf(1),
       "storage.data-dir": folder(`store-${machine}`),
       "storage.api-version": "v2"
-    })
+    }),
+    node: (machine) => ({ data: folder(`node-${machine}`), host: hostOf(machine), peers: machines.map(hostOf).join() })
   }
-  const startOld = (app, machine) =>
-    serves(spawn(`${app} ${machine}`, join(old, "apps", app, "src/main.ts"), flagArgs(flags[app](machine))))
+  const startFrom = (checkout) => (app, machine, extra?) => {
+    const [name, main] = [`${app} ${machine}`, join(checkout, "packages/reefkv/src/cli/reefkv.ts")]
+    const args = [app, ...flagArgs({ ...flags[app](machine), ...extra })]
+    return processes.set(name, spawnProcess({ name, main, args })).get(name)
+  }
+  const [start, startOld] = [today, old].map(startFrom)
   const api = (path, machine = 1) => fetchJson(schedulerOf(machine), `/pd/api/v1/${path}`)
 
   const failures = []
@@ -83,7 +86,7 @@ export const startRelease = async (commit = release) => {
     expect(failures).toEqual([])
   }
   const expectAllWrites = async (schedulers) => {
-    await using kv = await connect(schedulers.map(schedulerOf), { apiVersion: "V2", timeoutMs: waitMs })
+    await using kv = await connect(schedulers.map(schedulerOf), { timeoutMs: waitMs })
     const keys = counts.flatMap((count, caller) => Array.from({ length: count }, (_, i) => `${caller}/${i}`))
     const texts = (values) => values.map((value) => value && Buffer.from(value).toString())
     expect(texts(await kv.getMany(keys))).toEqual(keys)
@@ -91,19 +94,19 @@ export const startRelease = async (commit = release) => {
   }
 
   return {
-    ...{ expectAllWrites, folder, hostOf, schedulerOf, serves, startOld, stopWriters, untilWell },
-    begin: async () => {
-      await Promise.all([startOld("scheduler", 1), ...machines.map((machine) => startOld("store", machine))])
+    ...{ expectAllWrites, folder, hostOf, schedulerOf, serves, start, startOld, stopWriters, untilWell },
+    /** Starts `app` on each machine. Stores get one scheduler. */
+    begin: async (app: "store" | "node" = "store") => {
+      const scheduler = app === "store" ? [startOld("scheduler", 1)] : []
+      await Promise.all([...scheduler, ...machines.map((machine) => startOld(app, machine))].map(serves))
       const clients = [connect, (await import(join(old, "packages/client/src/index.ts"))).connect]
       for (const [caller, open] of clients.entries()) {
         // A process of the sources can take long to start on a busy machine.
-        callers.push(write(await open(schedulerOf(1), { apiVersion: "V2", timeoutMs: waitMs }), caller))
+        callers.push(write(await open(schedulerOf(1), { timeoutMs: waitMs }), caller))
       }
       await untilWell()
     },
     stop: async (name) => expect((await processes.get(name).stop()).code).toBe(0),
-    start: (app, machine, extra) =>
-      spawn(`${app} ${machine}`, command, [app, ...flagArgs({ ...flags[app]?.(machine), ...extra })]),
     /** Kills the processes of the first machine. Both clients go on, and nothing is lost. */
     end: async () => {
       const areVoters = async () => {

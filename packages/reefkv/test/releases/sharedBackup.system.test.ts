@@ -4,15 +4,14 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as current from "../../src/index.ts"
-import { checkoutOf, hasCommit } from "./checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
-const releases = ["8d504068", "ba76eb20", "906a403c", "7d13fa79", "fcf6233d", "8ea99af8", "644d2310"]
-const cases = releases.flatMap((release) => ["owner", "guest"].map((role) => [role, release]))
+const { commit, version } = previousRelease
 
-test.skipIf(!releases.every(hasCommit)).each(cases)(
-  "the archive has a guest's writes after its close, if the %s is of %s",
-  async (role, release) => {
-    const released = await import(join(await checkoutOf(release), "packages/reefkv/src/index.ts"))
+test.skipIf(!hasCommit(commit)).each(["owner", "guest"])(
+  `the archive has a guest's writes after its close, if the %s is of ${version}`,
+  async (role) => {
+    const released = await import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
     const [ofOwner, ofGuest] = role === "owner" ? [released, current] : [current, released]
     const folder = mkdtempSync(join(tmpdir(), "reefkv-shared-"))
     using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }

@@ -1,19 +1,19 @@
-/** Release 0.12 can be either container of a deploy, and reads the merged log of the other. */
+/** The previous release can be either container of a deploy, and reads the merged log of the other. */
 import { expect, test } from "bun:test"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import * as current from "../../src/index.ts"
-import { checkoutOf, hasCommit } from "./checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
-const release = "644d2310"
+const { commit, version } = previousRelease
 const cases = ["old", "new"].flatMap((role) => [true, false].map((durable) => [role, durable] as const))
 
-test.skipIf(!hasCommit(release)).concurrent.each(cases)(
-  "a deploy and its rollback lose no write, if the %s container is of 0.12 (durable: %p)",
+test.skipIf(!hasCommit(commit)).concurrent.each(cases)(
+  `a deploy and its rollback lose no write, if the %s container is of ${version} (durable: %p)`,
   async (role, durable) => {
-    const released = await import(join(await checkoutOf(release), "packages/reefkv/src/index.ts"))
+    const released = await import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
     const [ofOld, ofNew] = role === "old" ? [released, current] : [current, released]
     const folder = mkdtempSync(join(tmpdir(), "reefkv-standbys-"))
     using _ = { [Symbol.dispose]: () => rmSync(folder, { recursive: true }) }

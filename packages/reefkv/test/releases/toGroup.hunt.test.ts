@@ -1,10 +1,11 @@
 /** The upgrade with separate processes. See runningCluster.ts. */
 import { test } from "bun:test"
 import { awaitCondition } from "@reefkv/process/testing"
-import { cannotRun, machines, release, startRelease, waitMs } from "./runningCluster.ts"
+import { previousRelease } from "./checkout.ts"
+import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"
 
 test.skipIf(cannotRun)(
-  `no request fails while a cluster of ${release} grows to three schedulers`,
+  `no request fails while a cluster of ${previousRelease.version} grows to three schedulers`,
   async () => {
     await using cluster = await startRelease()
     const { schedulerOf, serves, start, stop, untilWell } = cluster

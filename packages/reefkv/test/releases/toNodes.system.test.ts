@@ -2,13 +2,14 @@
 import { test } from "bun:test"
 import { mkdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
-import { cannotRun, machines, release, startRelease } from "./runningCluster.ts"
+import { previousRelease } from "./checkout.ts"
+import { cannotRun, startRelease } from "./runningCluster.ts"
 
 test.skipIf(cannotRun)(
-  `no request fails while a cluster of ${release} becomes three nodes`,
+  `no request fails while a cluster of ${previousRelease.version} becomes three nodes`,
   async () => {
     await using cluster = await startRelease()
-    const { folder, hostOf, serves, start, stop, untilWell } = cluster
+    const { folder, serves, start, stop, untilWell } = cluster
     await cluster.begin()
     for (const machine of [3, 2, 1]) {
       await untilWell()
@@ -18,7 +19,7 @@ test.skipIf(cannotRun)(
         await stop(`${app} ${machine}`)
         renameSync(folder(`${app}-${machine}`), join(data, app))
       }
-      await serves(start("node", machine, { data, host: hostOf(machine), peers: machines.map(hostOf).join() }))
+      await serves(start("node", machine))
     }
     await cluster.end()
   },

@@ -16,9 +16,6 @@ import { ownCheckout, Processes } from "./Processes.ts"
 import { type Count, Reader } from "./Reader.ts"
 import { repeatDuring } from "./repeatDuring.ts"
 
-/** Its servers know nothing of SQL. */
-export const release = "7d13fa79"
-
 interface Round {
   readonly db: Database
   readonly reader: Reader

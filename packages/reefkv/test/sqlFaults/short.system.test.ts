@@ -1,9 +1,10 @@
 /** See compare.ts. On nodes an upgrade waits for leases, so here it runs in a directory. */
 import { test } from "bun:test"
 import { seedOr } from "../../../../scripts/testSeed.ts"
-import { checkoutOf, hasCommit } from "../releases/checkout.ts"
-import { compareUnderFaults, release } from "./compare.ts"
+import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
+import { compareUnderFaults } from "./compare.ts"
 
+const { commit, version } = previousRelease
 const once = { seed: seedOr(1), rounds: 1 }
 const timeoutMs = 300_000
 
@@ -19,8 +20,8 @@ test.concurrent(
   timeoutMs
 )
 
-test.concurrent.skipIf(!hasCommit(release))(
-  "SQL equals list on a node of 0.9",
-  async () => compareUnderFaults({ ...once, nodes: 1, checkout: await checkoutOf(release), steps: ["split"] }),
+test.concurrent.skipIf(!hasCommit(commit))(
+  `SQL equals list on a node of ${version}`,
+  async () => compareUnderFaults({ ...once, nodes: 1, checkout: await checkoutOf(commit), steps: ["split"] }),
   timeoutMs
 )

@@ -1,0 +1,100 @@
+/** Programs with an embedded database are upgraded from the previous release and rolled back, while they write. */
+import { describe, expect, test } from "bun:test"
+import { mkdtempDisposableSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { awaitCondition, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import * as reefkv from "../../src/index.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
+import { writerDefinitions } from "./writer.ts"
+
+const today = join(import.meta.dir, "../../../..")
+const waitMs = 120_000
+const { mails, orders } = writerDefinitions(reefkv)
+
+const printed = (kind: string, ...writers: Array<RealProcess>): Array<string> =>
+  writers.flatMap(({ lines }) => lines.flatMap(({ text }) => text.match(`^${kind} (.*)`)?.[1] ?? []))
+
+const writesGoOn = async (writer: RealProcess) => {
+  const before = printed("wrote", writer).length
+  await awaitCondition(`${writer.name} writes`, () => printed("wrote", writer).length > before + 5 || undefined, waitMs)
+}
+
+const stop = async (writer: RealProcess) => expect(await writer.stop()).toMatchObject({ code: 0 })
+
+const makeWriters = () => {
+  const folder = mkdtempDisposableSync(join(tmpdir(), "reefkv-rolling-"))
+  const all: Array<RealProcess> = []
+  return {
+    all,
+    folder: folder.path,
+    start: async (checkout: string, directory: string, options = {}) => {
+      const name = `${all.length}-${checkout === today ? "today" : "previous"}`
+      const args = [checkout, join(folder.path, directory), name, JSON.stringify(options)]
+      const writer = spawnProcess({ name, main: join(import.meta.dir, "writer.ts"), args })
+      all.push(writer)
+      await writer.waitForLine(/^opened$/, waitMs)
+      return writer
+    },
+    [Symbol.asyncDispose]: async () => {
+      await Promise.all(all.map((writer) => writer.kill()))
+      folder.remove()
+    }
+  }
+}
+
+/** The database has each acknowledged transaction whole and once, and no other. */
+const expectExactly = async (db: reefkv.Database, ids: Array<string>) => {
+  expect((await db.in(orders).list().values()).map(({ receipt }) => receipt)).toEqual(ids.toSorted())
+  expect(await db.checkIndexes(orders)).toMatchObject({ entries: ids.length, faults: 0 })
+  expect(await db.total(["orders"])).toBe(BigInt(ids.length))
+  expect(await db.in(mails).counts()).toMatchObject({ waiting: ids.length })
+}
+
+describe.skipIf(!hasCommit(previousRelease.commit))(`from ${previousRelease.version} and back`, () => {
+  test("no write fails or is lost in a shared directory", async () => {
+    const previous = await checkoutOf(previousRelease.commit)
+    await using writers = makeWriters()
+    const running = [await writers.start(previous, "shared"), await writers.start(previous, "shared")]
+    // The oldest process is the owner. So each version is the other's guest, and takes the directory over from the other.
+    for (const checkout of [today, today, previous, previous]) {
+      await Promise.all(running.map(writesGoOn))
+      await stop(running.shift())
+      running.push(await writers.start(checkout, "shared"))
+    }
+    await Promise.all(running.map(writesGoOn))
+    for (const writer of running) await stop(writer)
+    expect(printed("failed", ...writers.all)).toEqual([])
+    await using db = await reefkv.open(join(writers.folder, "shared"))
+    await expectExactly(db, printed("wrote", ...writers.all))
+  }, 300_000)
+
+  test.each([true, false])(
+    "no write is lost while containers hand their archive over (durable: %p)",
+    async (durable) => {
+      const previous = await checkoutOf(previousRelease.commit)
+      await using writers = makeWriters()
+      const backup = { to: join(writers.folder, "archive"), restoreIfEmpty: true, durable }
+      let holder = await writers.start(previous, "first", { backup })
+      for (const [directory, checkout] of Object.entries({ upgraded: today, "rolled-back": previous })) {
+        await writesGoOn(holder)
+        const standby = await writers.start(checkout, directory, { backup })
+        // A durable holder keeps the archive until it closes. Any other hands it over at the standby's first write.
+        if (durable) await writesGoOn(holder)
+        else await holder.waitForLine(/^failed refused$/, waitMs)
+        await stop(holder)
+        holder = standby
+      }
+      await writesGoOn(holder)
+      await stop(holder)
+      expect(new Set(printed("failed", ...writers.all))).toEqual(new Set(durable ? [] : ["refused"]))
+      for (const type of ["backup-gap", "backup-incomplete", "failed"]) {
+        expect(printed("event", ...writers.all)).not.toContain(type)
+      }
+      await using restored = await reefkv.open()
+      await restored.restore(backup.to)
+      await expectExactly(restored, printed("wrote", ...writers.all))
+    },
+    300_000
+  )
+})
