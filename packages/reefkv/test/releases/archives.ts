@@ -3,6 +3,23 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { hex } from "./sample.ts"
 
+/** The commit of each release, which names the folder of its samples. */
+export const releases = {
+  "0.1": "306224a8",
+  "0.2": "646aee5a",
+  "0.3": "4f46eaab",
+  "0.4": "8d504068",
+  "0.5": "8e2259ae",
+  "0.6": "384ad4f6",
+  "0.7": "ba76eb20",
+  "0.8": "906a403c",
+  "0.9": "7d13fa79",
+  "0.10": "fcf6233d",
+  "0.11": "8ea99af8",
+  "0.12": "644d2310",
+  "0.13": "7633188e"
+}
+
 /** Names like `306224a8/embedded-closed`. */
 export const archivesOf = (kind: string): Array<string> => {
   const names = readdirSync(import.meta.dir, { recursive: true, encoding: "utf8" })
@@ -25,7 +42,7 @@ export const unpack = async (archive: string) => {
 /** In the form of the sample's pairs. */
 export const pairsIn = async (reader) => (await reader.scan().toArray()).map((pair) => pair.map(hex))
 
-const withoutDigests = ["306224a8", "646aee5a", "4f46eaab", "8d504068", "8e2259ae", "384ad4f6"]
+const withoutDigests = Object.values(releases).slice(0, 6)
 
 /** From 0.7 on, SQLite files have digests, and a mark that says whether they need their journal. */
 export const hasDigests = (archive: string): boolean => !withoutDigests.some((commit) => archive.startsWith(commit))

@@ -21,6 +21,7 @@ import { writeOutboxes } from "./outboxSample.ts"
 import { placeIn } from "./placeIn.ts"
 import { writeReferences } from "./referencesSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
+import { writeSplitParent, writeUnfinished } from "./unfinishedSample.ts"
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -29,6 +30,7 @@ const { positionals, values } = parseArgs({
     embedded: { type: "string" },
     aged: { type: "string" },
     outbox: { type: "string" },
+    unfinished: { type: "string" },
     end: { type: "string" }
   }
 })
@@ -115,6 +117,11 @@ if (values.aged !== undefined) {
 
 if (values.outbox !== undefined) {
   await writeOutboxes(await load("reefkv/src/index.ts"), await load("reefkv/src/engine.ts"), values.outbox)
+  process.kill(process.pid, "SIGKILL")
+}
+
+if (values.unfinished !== undefined) {
+  await writeUnfinished(load, values.unfinished)
   process.kill(process.pid, "SIGKILL")
 }
 
@@ -286,6 +293,14 @@ if (existsSync(placeIn(checkout, "engine-sqlite/src/file/commitCounter.ts"))) {
 if (has("packages/database/src/collections/references")) {
   await archive("references", async (directory, pack) => {
     await writeReferences(await load("reefkv/src/index.ts"), join(directory, "store"))
+    pack(directory)
+  })
+}
+
+if (has("packages/format/src/foldsInShape.ts")) {
+  await archive("unfinished", async (directory, pack) => {
+    run(process.execPath, import.meta.path, checkout, "--unfinished", join(directory, "store"))
+    await writeSplitParent(load, Effect, join(directory, "scheduler"))
     pack(directory)
   })
 }

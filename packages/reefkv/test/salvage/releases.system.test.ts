@@ -38,6 +38,8 @@ const lockCounts = {
 }
 
 test.each([
+  ["7633188e/nodes-killed", "node-1"],
+  ["7633188e/cluster-rocksdb-killed", "store-1"],
   ["644d2310/nodes-killed", "node-1"],
   // Store 2 of this sample was killed before it had the last transaction. The other two stores have it.
   ["644d2310/cluster-rocksdb-killed", "store-1"],

@@ -1,0 +1,12 @@
+import { join } from "node:path"
+import { open } from "../../src/index.ts"
+import { unpack } from "./archives.ts"
+
+/** Opens the folder `store` of an archive, and collects the types of its events. */
+export const openSample = async (archive: string) => {
+  const stack = new AsyncDisposableStack()
+  const { directory } = stack.use(await unpack(archive))
+  const events: Array<string> = []
+  const db = stack.use(await open(join(directory, "store"), { onEvent: ({ type }) => events.push(type) }))
+  return { db, events, [Symbol.asyncDispose]: () => stack.disposeAsync() }
+}
