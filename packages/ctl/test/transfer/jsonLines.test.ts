@@ -164,7 +164,7 @@ test("a collection that is created from an export has its indexes of every kind"
     key: [Number],
     value: unchecked<{ name: string; tags: Array<string>; leftAt?: Date }>(),
     unique: [{ on: "name", ignoreCase: true }],
-    index: ["tags[]", { on: "leftAt", nulls: true }]
+    index: ["tags[]", { on: "leftAt", nulls: true }, { on: ["name", "tags[]"], ignoreCaseIn: ["name"] }]
   })
   await from.db.in(members).put([1], { name: "Ada", tags: ["x"] })
   expect(await to.imported("members", await from.exported("members"))).toBe(1)
@@ -175,7 +175,7 @@ test("a collection that is created from an export has its indexes of every kind"
       .scan(tuplesWith(allIndexesOf("members")))
       .toArray()
   expect(await entries(to)).toEqual(await entries(from))
-  expect(await to.db.checkIndexes(members)).toMatchObject({ entries: 3, faults: 0 })
+  expect(await to.db.checkIndexes(members)).toMatchObject({ entries: 4, faults: 0 })
 })
 
 test("the id of an imported row is not generated after the row's deletion", async () => {

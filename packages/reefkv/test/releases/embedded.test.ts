@@ -88,6 +88,16 @@ test("a directory of the first release opens by each entrance, and takes collect
   expect(await db.raw.getString("in a family", { columnFamily: "lock" })).toBe("x")
 })
 
+// 0.1 made this sample by one `put` into each column family. A store of API version V2 has only one family for raw keys,
+// so `open` cannot merge the two stores of such a directory.
+test("a directory of the first release keeps the same raw key apart in three column families", async () => {
+  using files = await unpack("306224a8/families")
+  await using kv = await open(join(files.directory, "store"))
+  for (const columnFamily of ["default", "lock", "write"]) {
+    expect(await kv.getString("key", { columnFamily })).toBe(`in ${columnFamily}`)
+  }
+})
+
 describe.each(archives.filter((name) => name.endsWith("killed")))("a refused open of %s changes no byte", (archive) => {
   const replace = (part: string) => async (directory: string) => {
     using other = await unpack(archive.replace("killed", "closed"))

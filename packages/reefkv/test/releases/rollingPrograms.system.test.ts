@@ -1,11 +1,13 @@
 /** Programs with an embedded database are upgraded from the previous release and rolled back, while they write. */
 import { describe, expect, test } from "bun:test"
-import { mkdtempDisposableSync } from "node:fs"
+import { cpSync, mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { awaitCondition, type RealProcess, spawnProcess } from "@reefkv/process/testing"
 import * as reefkv from "../../src/index.ts"
+import { pairsIn, unpack } from "./archives.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
+import { rawPairs } from "./sample.ts"
 import { writerDefinitions } from "./writer.ts"
 
 const today = join(import.meta.dir, "../../../..")
@@ -52,22 +54,32 @@ const expectExactly = async (db: reefkv.Database, ids: Array<string>) => {
 }
 
 describe.skipIf(!hasCommit(previousRelease.commit))(`from ${previousRelease.version} and back`, () => {
-  test("no write fails or is lost in a shared directory", async () => {
-    const previous = await checkoutOf(previousRelease.commit)
-    await using writers = makeWriters()
-    const running = [await writers.start(previous, "shared"), await writers.start(previous, "shared")]
-    // The oldest process is the owner. So each version is the other's guest, and takes the directory over from the other.
-    for (const checkout of [today, today, previous, previous]) {
+  // A directory of 0.1 has two stores.
+  test.each(["a new directory", "a directory of 0.1"])(
+    "no write fails or is lost while processes share %s",
+    async (origin) => {
+      const previous = await checkoutOf(previousRelease.commit)
+      await using writers = makeWriters()
+      if (origin !== "a new directory") {
+        using files = await unpack("306224a8/embedded-killed")
+        cpSync(join(files.directory, "store"), join(writers.folder, "shared"), { recursive: true })
+      }
+      const running = [await writers.start(previous, "shared"), await writers.start(previous, "shared")]
+      // The oldest process is the owner. So each version is the other's guest, and takes the directory over from the other.
+      for (const checkout of [today, today, previous, previous]) {
+        await Promise.all(running.map(writesGoOn))
+        await stop(running.shift())
+        running.push(await writers.start(checkout, "shared"))
+      }
       await Promise.all(running.map(writesGoOn))
-      await stop(running.shift())
-      running.push(await writers.start(checkout, "shared"))
-    }
-    await Promise.all(running.map(writesGoOn))
-    for (const writer of running) await stop(writer)
-    expect(printed("failed", ...writers.all)).toEqual([])
-    await using db = await reefkv.open(join(writers.folder, "shared"))
-    await expectExactly(db, printed("wrote", ...writers.all))
-  }, 300_000)
+      for (const writer of running) await stop(writer)
+      expect(printed("failed", ...writers.all)).toEqual([])
+      await using db = await reefkv.open(join(writers.folder, "shared"))
+      await expectExactly(db, printed("wrote", ...writers.all))
+      expect(await pairsIn(db.raw)).toEqual(origin === "a new directory" ? [] : rawPairs)
+    },
+    300_000
+  )
 
   test.each([true, false])(
     "no write is lost while containers hand their archive over (durable: %p)",

@@ -42,7 +42,12 @@ export const writeUnfinished = async (load, directory: string): Promise<void> =>
   const never = new Promise(() => {})
   for (const name of indexedNames) await db.in(defined[name]).putMany(members)
 
-  await new Promise((onHeld) => db.lock(["report"], { ttl: "36500d" }, () => (onHeld(undefined), never)))
+  const held = Promise.withResolvers<void>()
+  void db.lock(["report"], { ttl: "36500d" }, async () => {
+    held.resolve()
+    await never
+  })
+  await held.promise
 
   const stalledRows = async function* () {
     yield {}
