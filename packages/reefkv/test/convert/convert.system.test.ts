@@ -368,7 +368,8 @@ test.skipIf(!hasCommit(previousRelease.commit))(
       cwd: join(released, "packages/ctl"),
       stderr: "inherit"
     })
-    const expected = ['"retired conversion', "contains engine", "contains engine", '"retired conv', '"unfinished conv']
+    const [retired, unfinished] = ["the directory is retired", "that is unfinished or was undone"]
+    const expected = [retired, unfinished, unfinished, retired, unfinished]
     expect((await child.stdout.text()).trim().split("\n")).toEqual(
       expected.map((part) => expect.stringContaining(part))
     )
