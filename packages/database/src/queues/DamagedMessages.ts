@@ -34,7 +34,7 @@ export const damagedText = "the stored message is damaged"
 const searchAgainMs = 60_000
 const pageRows = 256
 
-const isMessage = (bytes: Uint8Array): boolean => {
+export const isMessage = (bytes: Uint8Array): boolean => {
   try {
     return typeof (decodeValue(decodeRow(bytes).encoded) as Message).attempts === "number"
   } catch {

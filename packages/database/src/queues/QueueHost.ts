@@ -8,6 +8,7 @@ import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { OnEvent } from "../events/events.ts"
 import type { Transact } from "./queue.ts"
+import type { Repairs } from "./Repairs.ts"
 import type { RestoreGate } from "./RestoreGate.ts"
 
 export interface QueueSnapshot {
@@ -21,6 +22,7 @@ export interface QueueHost {
   readonly processName?: string | undefined
   readonly background: Background
   readonly restoreGate: RestoreGate
+  readonly repairs: Repairs
   /**
    * Returns true if reads can lack the newest rows, as on a standby. A write is then expensive, because it must first
    * fetch those rows.

@@ -175,6 +175,7 @@ export const consume = <Input, Output>(
   }
 
   let reportedVersion = 0
+  let hasStartedRepair = false
   const finishAndTake = async (free: number, finished: ReadonlyArray<Stored>): Promise<TakeResult> => {
     // Keep suspects from starting to run alone during the take, because the jobs that it takes start at once.
     suspects.enter()
@@ -183,6 +184,8 @@ export const consume = <Input, Output>(
       state.onChanges(await changes.collect())
       if (!(await host.restoreGate.isOpen(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
+      if (!hasStartedRepair) background.run(() => host.repairs.ensure(messages, stopped, failed))
+      hasStartedRepair = true
       batch = await taker.take(free, finished)
       const { events, newerVersion = 0, taken } = batch
       for (const event of events) onEvent(event)
