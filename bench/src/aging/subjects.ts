@@ -17,6 +17,7 @@ export interface SubjectOptions {
 
 const rows = collection("rows", { key: [Number], value: unchecked<Uint8Array>() })
 const jobs = queue("jobs", { value: unchecked<number>() })
+const jobRows = collection(jobs.name, { key: [String, Number, BigInt, Number], value: unchecked() })
 const consumers = 64
 const senders = 1
 const messagesPerSend = 50
@@ -46,7 +47,7 @@ const queueIn = (db: Database): Queue => {
       )
       await empty
     },
-    scan: async () => void (await db.in(jobs.messages).list().count())
+    scan: async () => void (await db.in(jobRows).list().count())
   }
 }
 

@@ -27,7 +27,7 @@ import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { after } from "./deadLetters.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { isRenumbered, QueueRows, type Stored, serialIn, without } from "./QueueRows.ts"
-import { checkName, listedValue, type Messages, type Queue } from "./queue.ts"
+import { checkName, listedValue, type Messages, messagesOf, type Queue } from "./queue.ts"
 import { readPlan } from "./readPlan.ts"
 import { findById, type InOrder, isDate } from "./send.ts"
 
@@ -106,16 +106,16 @@ export const makeBacklog = <Input, Output>(
   running: () => list(host, queue, "running"),
   purge: async (options = {}) => {
     checkPurge(queue.name, options)
-    return inOrder(undefined, () => purge(host, queue.messages, options))
+    return inOrder(undefined, () => purge(host, messagesOf(queue), options))
   },
   purgeGroup: async (group, options = {}) => {
     checkName(queue.name, "the group", group)
     checkPurge(queue.name, options)
-    return inOrder(undefined, () => purge(host, queue.messages, options, group))
+    return inOrder(undefined, () => purge(host, messagesOf(queue), options, group))
   },
   runNow: async (id) => {
     checkName(queue.name, "the id", id)
-    return inOrder(id, () => host.write((tx) => runNow(new QueueRows(tx, queue.messages), id)))
+    return inOrder(id, () => host.write((tx) => runNow(new QueueRows(tx, messagesOf(queue)), id)))
   }
 })
 
@@ -127,7 +127,7 @@ async function* list<Input, Output>(
   const snapshot = host.snapshot()
   const nowMs = queueMsOf(await snapshot.timestamp())
   const clockOffsetMs = await clockOffsetOf(host.store)
-  for await (const [key, message] of snapshot.in(queue.messages).list(rangeOf(state, nowMs))) {
+  for await (const [key, message] of snapshot.in(messagesOf(queue)).list(rangeOf(state, nowMs))) {
     if (stateOf(key, message, nowMs) !== state) continue
     const { error, group, priority = 0 } = message
     const lease = state === "running" && message.lease?.endMs === key[1] ? message.lease : undefined

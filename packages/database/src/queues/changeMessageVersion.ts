@@ -7,17 +7,23 @@ import { outlastLease, type ShapeWork } from "../collections/schemaChanges/Shape
 import { updateShape } from "../collections/shapes/storedShape.ts"
 import { upgraded } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"
-import { formOf, type MessageForm, type VersionedQueue } from "./messageForm.ts"
+import { formOf, type MessageForm } from "./messageForm.ts"
+import { messagesOf, type Queue } from "./queue.ts"
 
-export const upgradeQueue = (work: ShapeWork, queue: VersionedQueue): Promise<void> =>
+export const upgradeQueue = (work: ShapeWork, queue: Queue<unknown, unknown>): Promise<void> =>
   sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
 
 /**
  * Makes senders use the version `target`, and rewrites the stored messages, dead letters and schedules to that version.
  * The queue's other rows have no version.
  */
-export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, target: number): Promise<void> => {
-  const { messages, name: collection } = queue
+export const downgradeQueue = async (
+  work: ShapeWork,
+  queue: Queue<unknown, unknown>,
+  target: number
+): Promise<void> => {
+  const { name: collection } = queue
+  const messages = messagesOf(queue)
   const rewritten = async (row: Row): Promise<Uint8Array | undefined> => {
     const { version = 0, ...message } = decodeValue(row.encoded) as MessageForm
     if (version <= target) return undefined
@@ -37,8 +43,12 @@ export const downgradeQueue = async (work: ShapeWork, queue: VersionedQueue, tar
   })
 }
 
-const sendAs = async (work: ShapeWork, queue: VersionedQueue, change: (version: number) => number): Promise<void> => {
-  await work.shapes.forWrite(queue.messages)
+const sendAs = async (
+  work: ShapeWork,
+  queue: Queue<unknown, unknown>,
+  change: (version: number) => number
+): Promise<void> => {
+  await work.shapes.forWrite(messagesOf(queue))
   await updateShape(work.store, queue.name, ({ messageVersion = 0 }) =>
     change(messageVersion) === messageVersion ? undefined : { messageVersion: change(messageVersion) }
   )

@@ -16,7 +16,7 @@ import { PoisonMessages } from "./PoisonMessages.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import type { Stored } from "./QueueRows.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
-import type { Queue } from "./queue.ts"
+import { messagesOf, type Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
 import { StartOrder } from "./StartOrder.ts"
 import type { QueueSender } from "./send.ts"
@@ -107,7 +107,8 @@ export const consume = <Input, Output>(
   handle: (job: Job<Output, Input>) => unknown,
   options: ConsumeOptions = {}
 ): { readonly consumer: Consumer; readonly stopped: AbortSignal; readonly ended: Promise<void> } => {
-  const { messages, migrations, name } = queue
+  const { migrations, name } = queue
+  const messages = messagesOf(queue)
   const { background, closing, interrupting, onEvent, processed, shapes, store, transaction } = host
   const { clock } = background
   const { concurrency, stopTimeoutMs, ...limits } = checked(name, options)

@@ -3,13 +3,12 @@
  * its own version, so senders of all versions can share a queue. The queue's stored shape only tells newer senders
  * which version to use.
  */
-import type { AnyCollection, Shapes } from "../collections/shapes/shapes.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
 import { olderForm } from "../schemas/olderForm.ts"
 import { oldestVersionOf, type Versioned } from "../schemas/upgraded.ts"
 
 export interface VersionedQueue extends Versioned {
   readonly name: string
-  readonly messages: AnyCollection
 }
 
 export interface MessageForm {

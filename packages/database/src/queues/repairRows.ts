@@ -60,7 +60,10 @@ const liveMessages: Step = {
   needsOf: ([key, bytes]) => {
     if (!isMessage(bytes)) return []
     const [message, serial] = [valueIn<Message>(bytes), serialOf(key)]
-    const locator = { key: queueKeys.locator(serial), fits: (one: Uint8Array) => valueIn<Locator>(one).dueMs === key[1] }
+    const locator = {
+      key: queueKeys.locator(serial),
+      fits: (one: Uint8Array) => valueIn<Locator>(one).dueMs === key[1]
+    }
     return [
       ...(message.hasPlace || message.id !== undefined ? [locator] : []),
       ...(isLinked([key, message]) ? [{ key: queueKeys.promote(key[1], serial) }] : [])

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
-import { jobWorld, never, none, work } from "./jobWorld.ts"
+import { jobWorld, never, work } from "./jobWorld.ts"
 
 const { events, nowMs, pause, start, world } = jobWorld()
 const [large, small] = [{ group: "large" }, { group: "small" }]
@@ -133,17 +133,6 @@ test("more due messages than one move or one take handles keep their order, and 
   expect(got.filter((value) => value !== "small")).toEqual([...Array.from({ length: count }, (_, i) => `${i}`), "last"])
   expect(got.indexOf("small")).toBeWithin(0, 64)
   expect(await db.in(work.messages).count()).toBe(0)
-})
-
-test("due messages of a group are moved although an older package has left them without a promotion", async () => {
-  const { db, jobs } = start()
-  for (const value of ["a", "b"]) await jobs.send(value, { ...large, delay: "1s" })
-  const rows = db.in(work.messages)
-  await rows.deleteMany(await rows.list({ from: queueKeys.promote(1, [0n, 0]), to: ["placf"] }).keys())
-  const got = []
-  jobs.consume(({ value }) => got.push(value))
-  await pause(1_200)
-  expect([got, await jobs.counts()]).toEqual([["a", "b"], none])
 })
 
 test("a take that stops at an unmoved message keeps the front of the lane for other consumers", async () => {

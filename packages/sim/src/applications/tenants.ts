@@ -9,6 +9,7 @@
 import { type Database, type Job, type Queue, queue, UnrecoverableError, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { between, chance, type Happened, nowOf, oneOf, outcomeOf, sleep, untilDone } from "./calls.ts"
+import { queueRows } from "./queueRows.ts"
 
 /**
  * The value of a message is its position in `Messages.all`. The polling message instead has its step number, negated.
@@ -207,14 +208,14 @@ export const tenants: Application = {
         // A group's bookkeeping row (its "front") can outlast the group's messages. Wait for the consumer's periodic
         // sweep, which must delete the row.
         for (const jobs of [shared, ranked]) {
-          if ((await db.in(jobs.messages).count({ prefix: ["id:"] })) > 0) await sleep(sweepMs)
+          if ((await db.in(queueRows(jobs)).count({ prefix: ["id:"] })) > 0) await sleep(sweepMs)
         }
         for (const consumer of consumers) await consumer.stop()
         messages.check()
         // The empty queues must have no rows left. "promote" rows are exempt: the row of a message that was handed back
         // stays until a consumer next takes messages.
         for (const jobs of [shared, ranked]) {
-          const left = (await db.in(jobs.messages).list().keys()).filter(([kind]) => kind !== "promote")
+          const left = (await db.in(queueRows(jobs)).list().keys()).filter(([kind]) => kind !== "promote")
           run.assert(left.length === 0, `the empty queue ${jobs.name} has the rows ${left.join(" ")}`)
         }
       }

@@ -2,6 +2,7 @@
 import type { Database, QueueAccess, SendOptions } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { between, chance, nowOf, oneOf, outcomeOf, rollBack, sleep, timeOf } from "../calls.ts"
+import { queueRows } from "../queueRows.ts"
 import { type Behaviour, type Entry, groupConcurrency, type Ledger, nameOf, outbox, work } from "./Ledger.ts"
 
 const anyBehaviour = (): Behaviour =>
@@ -190,7 +191,7 @@ export class Sender {
       const snapshot = this.db.snapshot()
       const from = await timeOf(snapshot)
       return snapshot
-        .in(work.messages)
+        .in(queueRows(work))
         .list({ from: ["waiting", from + 1] })
         .toArray()
     })

@@ -2,6 +2,7 @@
 import type { Database } from "reefkv"
 import type { Application, ApplicationRun } from "../Application.ts"
 import { between, nowOf, sleep } from "../calls.ts"
+import { queueRows } from "../queueRows.ts"
 import { commits, Ledger, outbox, work } from "./Ledger.ts"
 import { Sender } from "./Sender.ts"
 import { leaseMs, timeoutMs, Worker } from "./Worker.ts"
@@ -55,7 +56,7 @@ export const queues: Application = {
         await sleep(timeoutMs + leaseMs)
         const nowMs = await nowOf(db)
         const slots = await db
-          .in(work.messages)
+          .in(queueRows(work))
           .list({ from: ["slot:"], to: ["slot;"] })
           .toArray()
         const haveEnded = slots.every(([, slot]) => "endMs" in slot && Number(slot.endMs) <= nowMs)

@@ -1,0 +1,6 @@
+import type { Message } from "@reefkv/format/internal"
+import { collection, unchecked } from "reefkv"
+
+/** The stored rows of a queue, for checks that its public calls cannot make. messages.ts of @reefkv/format lists them. */
+export const queueRows = ({ name }: { readonly name: string }) =>
+  collection(name, { key: [String, Number, BigInt, Number], value: unchecked<Message>() })
