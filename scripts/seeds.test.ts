@@ -4,7 +4,7 @@ import { parseSeed } from "./testSeed.ts"
 import { root } from "./tiers.ts"
 
 const sources = testSources()
-const importFc = 'import fc from "fast-check"\n'
+const importFc = 'import * as fc from "fast-check"\n'
 const found = (text: string, file = "a.test.ts") => constantSeeds(new Map([[file, text]]))
 
 test("no test has a constant seed: give a property none, and take others from seedOr or seedRange", () => {
@@ -104,7 +104,8 @@ test("REEFKV_SEED is a positive integer, or empty", () => {
 })
 
 test("the preload gives REEFKV_SEED to fast-check", () => {
-  const script = 'import "./scripts/seed.ts"; import fc from "fast-check"; console.log(fc.readConfigureGlobal().seed)'
+  const script =
+    'import "./scripts/seed.ts"; import * as fc from "fast-check"; console.log(fc.readConfigureGlobal().seed)'
   const env = { ...process.env, REEFKV_SEED: "77", NO_COLOR: "1" }
   expect(Bun.spawnSync([process.execPath, "-e", script], { cwd: root, env }).stdout.toString()).toBe("77\n")
 })

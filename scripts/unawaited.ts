@@ -1,11 +1,11 @@
 /**
- * Finds expectations about promises that are not awaited. Bun 1.4 blocks in such a matcher, but Bun 1.5 returns a
- * promise. Without `await`, the next lines of the test then run before the call under test has ended.
+ * Finds expectations about promises, and runs of fast-check, that are not awaited. Both return a promise. Without
+ * `await`, the next lines of the test run too early, and the test can end before a failure is reported.
  */
 import { forFields, type Node, parse, startOf } from "./changed/syntax.ts"
 
 /** A file without these words is not parsed. */
-const mayConcernPromise = /\.(rejects|resolves)\b|\bexpect\(\s*async\b/
+const mayConcernPromise = /\.(rejects|resolves)\b|\bexpect\(\s*async\b|\bfc\.(assert|sample)\(/
 
 /** Whether the node is the call of a matcher after `rejects`, `resolves` or `expect(async …)`. */
 const isPromiseMatcher = (node: Node): boolean => {
@@ -18,6 +18,9 @@ const isPromiseMatcher = (node: Node): boolean => {
   return start.callee?.value === "expect" && (hasModifier || start.arguments?.[0]?.expression?.async === true)
 }
 
+const isRunOfFastCheck = ({ type, callee }: Node): boolean =>
+  type === "CallExpression" && callee?.object?.value === "fc" && /^(assert|sample)$/.test(`${callee.property?.value}`)
+
 /** A function that returns the matcher's promise leaves the waiting to its caller. */
 const takesPromise = new Set(["AwaitExpression", "ReturnStatement", "ArrowFunctionExpression"])
 
@@ -29,7 +32,7 @@ export const unawaitedLines = (text: string): ReadonlyArray<number> => {
   if (!mayConcernPromise.test(text)) return []
   const lines: Array<number> = []
   const visit = (node: Node, parent?: Node): void => {
-    if (isPromiseMatcher(node) && !takesPromise.has(parent?.type ?? "")) {
+    if ((isPromiseMatcher(node) || isRunOfFastCheck(node)) && !takesPromise.has(parent?.type ?? "")) {
       lines.push(Buffer.from(text).subarray(0, startOf(node)).toString().split("\n").length)
     }
     forFields(node, (child) => visit(child, passesOn.has(node.type ?? "") ? parent : node))

@@ -4,9 +4,9 @@ import { readCities } from "../src/cities.ts"
 
 test("the cities have the properties of the package's own list, in the same order", () => {
   const cities = Array.from(readCities())
-  expect(cities).toHaveLength(138_398)
+  expect(cities).toHaveLength(135_233)
   expect(JSON.stringify(cities[5000])).toBe(
-    '{"name":"Sylhet","country":"BD","featureCode":"PPLA","adminCode":"86","population":237000,"lat":24.89904,"lon":91.87198}'
+    '{"name":"Phillip","country":"AU","featureCode":"PPL","adminCode":"02","population":1909,"lat":-31.13333,"lon":150.85}'
   )
   // Far from the start, because each position is relative to the one before.
   expect(JSON.stringify(cities.at(-1))).toBe(

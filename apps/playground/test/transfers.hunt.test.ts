@@ -29,7 +29,7 @@ test("in a plain start money moves between accounts of several regions, beside r
     return found.some((balance, i) => balance !== before[i]) ? found : undefined
   })
   expect(moved.reduce((sum, balance) => sum + balance, 0)).toBe(moved.length * START_BALANCE)
-  expect(await kv.getString("city/NZ/Gore/093560")).toBeString()
+  expect(await kv.getString("city/NZ/Gore/087744")).toBeString()
   expect(await kv.get("account/000")).toBeUndefined()
   await kv.close()
 }, 120_000)

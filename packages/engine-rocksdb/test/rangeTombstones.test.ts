@@ -14,7 +14,7 @@ import {
   runScoped
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { loadBinding } from "../src/binding.ts"
 import { makeRocksdbEngine } from "../src/index.ts"
 import { Rows } from "../src/Rows.ts"
@@ -137,7 +137,7 @@ test("random batches with many range deletes and restarts agree with a sorted ar
     snapshot: fc.nat(3)
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 15 }), (steps) =>
+    fc.property(fc.array(step, { maxLength: 15 }), (steps) =>
       runScoped(
         Effect.gen(function* () {
           const directory = yield* newPath

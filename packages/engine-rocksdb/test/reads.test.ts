@@ -24,7 +24,7 @@ import {
   runScoped
 } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeRocksdbEngine } from "../src/index.ts"
 import { Rows } from "../src/Rows.ts"
 import { newPath } from "./temporary.ts"
@@ -205,7 +205,7 @@ test("scans that keep every gap agree with a sorted array", async () => {
   const range = fc.record({ start: keyArbitrary, end: keyArbitrary, reverse: fc.boolean() })
   const step = fc.record({ ops: batchArbitrary, ranges: fc.array(range, { minLength: 4 }) })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 15, maxLength: 20 }), (steps) =>
+    fc.property(fc.array(step, { minLength: 15, maxLength: 20 }), (steps) =>
       runScoped(
         Effect.gen(function* () {
           const engine = yield* makeRocksdbEngine({ directory: yield* newPath, ...direct, slowSeekMs: 0 })

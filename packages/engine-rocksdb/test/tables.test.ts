@@ -12,7 +12,7 @@ import {
   runScoped
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeRocksdbEngine } from "../src/index.ts"
 import { newPath } from "./temporary.ts"
 
@@ -36,7 +36,7 @@ test("memtables that take several event-loop ticks agree with a sorted array, al
     scan: fc.record({ start: place.map(key), limit: fc.nat(40), reverse: fc.boolean() })
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 14 }), (steps) =>
+    fc.property(fc.array(step, { minLength: 8, maxLength: 14 }), (steps) =>
       runScoped(
         Effect.gen(function* () {
           const directory = yield* newPath

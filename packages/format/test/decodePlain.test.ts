@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { inspect } from "node:util"
 import { Decoder } from "cbor-x/decode"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodePlain, notPlain, plainBytesMax } from "../src/decodePlain.ts"
 import { decodeValue, encodeExactly } from "../src/values.ts"
 
@@ -36,17 +36,17 @@ const { value: plainValues } = fc.letrec((tie) => ({
 }))
 const shortValues = plainValues.filter((value) => encoded(value).length <= plainBytesMax)
 
-test("plain values are decoded without the library", () => {
-  fc.assert(
+test("plain values are decoded without the library", async () => {
+  await fc.assert(
     fc.property(shortValues, (value) => expect(decodePlain(encoded(value))).toStrictEqual(value)),
     fixed
   )
 })
 
-test("damaged bytes are left to the library, or give the same value as there", () => {
+test("damaged bytes are left to the library, or give the same value as there", async () => {
   let decoded = 0
   const damage = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.constantFrom(0, 0, 0, 1, 5) })
-  fc.assert(
+  await fc.assert(
     fc.property(shortValues, damage, (value, { at, byte, cut }) => {
       const whole = encoded(value)
       whole[at % whole.length] = byte

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { Copier } from "../src/Copier.ts"
 import { encodePlain } from "../src/encodePlain.ts"
 import { decodeValue, encodeExactly, encodeValue } from "../src/values.ts"
@@ -14,8 +14,8 @@ const leaves = [
   fc.array(fc.nat(30), { maxLength: 300, size: "max" })
 ]
 
-test("plain values get the bytes of the library, and keep them while others are encoded", () => {
-  const values = fc.sample(fc.anything({ values: leaves, maxDepth: 3 }), { numRuns: 2_000 })
+test("plain values get the bytes of the library, and keep them while others are encoded", async () => {
+  const values = await fc.sample(fc.anything({ values: leaves, maxDepth: 3 }), { numRuns: 2_000 })
   const plain = values.map((value) => ({ value, bytes: encodePlain(value) })).filter(({ bytes }) => bytes !== undefined)
   expect(plain.length).toBeGreaterThan(800)
   for (const { bytes, value } of plain) expect(bytes).toEqual(encodeValue(new Copier().copy(value)))

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type KeyPart, packAny, packKey, problemOf, unpackAny, unpackKey } from "../src/key.ts"
 import { packShort, unpackShort } from "../src/packShort.ts"
 
@@ -24,25 +24,25 @@ const compareKeys = (a: ReadonlyArray<KeyPart>, b: ReadonlyArray<KeyPart>): numb
   return 0
 }
 
-test("keys are the same after they were stored", () => {
-  fc.assert(fc.property(keys, (key) => expect(unpackKey(packKey(key), types)).toEqual(key)))
+test("keys are the same after they were stored", async () => {
+  await fc.assert(fc.property(keys, (key) => expect(unpackKey(packKey(key), types)).toEqual(key)))
 })
 
-test("the bytes of keys are in the order of the keys", () => {
+test("the bytes of keys are in the order of the keys", async () => {
   const near = fc
     .tuple(keys, keys, fc.nat(5))
     .map(([a, b, same]) => [a, [...a.slice(0, same), ...b.slice(same)]] as const)
-  fc.assert(
+  await fc.assert(
     fc.property(near, ([a, b]) => expect(Math.sign(Buffer.compare(packKey(a), packKey(b)))).toBe(compareKeys(a, b))),
     { numRuns: 2_000 }
   )
 })
 
-test("short keys have the bytes that the library gives them", () => {
+test("short keys have the bytes that the library gives them", async () => {
   const short = fc.array(fc.oneof(numbers, fc.string({ unit: "grapheme" })), { maxLength: 4 })
   const text = fc.string({ unit: "grapheme", minLength: 160, maxLength: 180 }).map((long) => [long])
   let packed = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(short, text), (key) => {
       const bytes = packShort(key)
       if (bytes === undefined) return

@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test"
 import { inspect } from "node:util"
 import { Decoder } from "cbor-x/decode"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodePlain, longBytesMax, notPlain } from "../src/decodePlain.ts"
 import { alternativesMax, firstFieldOf, shapeFieldsMax, shapeNameBytesMax, shapesMax } from "../src/objectShapes.ts"
 import { decodeValue, decodeValueAt, encodeExactly } from "../src/values.ts"
@@ -84,10 +84,10 @@ const { row: rows } = fc.letrec((tie) => ({
   )
 }))
 
-test("rows of compiled shapes, also truncated or damaged, decode as in the library or are left to it", () => {
+test("rows of compiled shapes, also truncated or damaged, decode as in the library or are left to it", async () => {
   let damagedAndDecoded = 0
   const damages = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 20, maxLength: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(rows, damages, (row, changes) => {
       learnAllIn(row)
       const whole = encoded(row)

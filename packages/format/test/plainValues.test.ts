@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { Copier } from "../src/Copier.ts"
 import { decodePlain } from "../src/decodePlain.ts"
 import { encodePlain } from "../src/encodePlain.ts"
 import { encodeValue } from "../src/values.ts"
 
-test("a plain date gets the bytes of the library", () => {
-  const dates = [...fc.sample(fc.date(), { numRuns: 1_000 }), new Date(-1), new Date(1_000), new Date(-1_000)]
+test("a plain date gets the bytes of the library", async () => {
+  const dates = [...(await fc.sample(fc.date(), { numRuns: 1_000 })), new Date(-1), new Date(1_000), new Date(-1_000)]
   const plain = dates.filter((date) => encodePlain(date) !== undefined)
   expect(plain.length).toBeGreaterThan(400)
   for (const date of plain) expect(encodePlain(date)).toEqual(encodeValue(new Copier().copy(date)))

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { inspect } from "node:util"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodePlain, longBytesMax, notPlain } from "../src/decodePlain.ts"
 import { addReader, firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../src/objectShapes.ts"
 import { encodeExactly } from "../src/values.ts"
@@ -35,8 +35,8 @@ const leaves = fc.oneof(
 )
 const rows = fc.dictionary(names, leaves, { minKeys: 1, maxKeys: 5, noNullPrototype: true })
 
-test("a reader answers as the general decoder, for other types, other names, damage and truncation", () => {
-  fc.assert(
+test("a reader answers as the general decoder, for other types, other names, damage and truncation", async () => {
+  await fc.assert(
     fc.property(rows, leaves, (row, other) => {
       const whole = encoded(row)
       const inputs = Object.keys(row).flatMap((name) => [other, row].map((part) => encoded({ ...row, [name]: part })))

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { encodeRow, encodeValue, indexOf, join, packKey, queueKeys, rowsOf, shapeKey } from "@reefkv/format/internal"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { collectionsOver } from "../../process/src/dashboard/collections.ts"
 import { collection, type Database, queue, unchecked } from "../src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
@@ -58,7 +58,7 @@ describe("keys", () => {
       fc.boolean(),
       fc.uint8Array()
     )
-    const keys = fc.sample(fc.array(part, { minLength: 1, maxLength: 3 }), { numRuns: 48 })
+    const keys = await fc.sample(fc.array(part, { minLength: 1, maxLength: 3 }), { numRuns: 48 })
     for (const [at, key] of [...keys, ["é".repeat(1_500)]].entries()) await db.add(key, BigInt(at + 1))
     const page = await run(rows("(counters)"))
     expect(page.rows.length).toBeGreaterThan(40)

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { readTimeline } from "@reefkv/backup/internal"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { dateOf, timesOf, withReading } from "../../backup/src/log/calendar.ts"
 import { planRestore } from "../../backup/src/log/Timeline.ts"
 import { keptBases } from "../../backup/src/writer/retention.ts"
@@ -142,7 +142,7 @@ test.each([year, hour, -year])(
   }
 )
 
-test("property: over steps and stops, each date that a writer saw leads to its time, and back", () => {
+test("property: over steps and stops, each date that a writer saw leads to its time, and back", async () => {
   const step = fc.tuple(fc.constantFrom(0, 0, 0, -startMs, -hour, hour, year), fc.constantFrom(0, 0, 10_000, dayMs))
   const holds = fc.property(fc.array(step, { maxLength: 30, size: "max" }), (steps) => {
     let [spans, trueMs, nowMs] = [[], startMs, startMs]
@@ -159,7 +159,7 @@ test("property: over steps and stops, each date that a writer saw leads to its t
       expect(dateOf({ spans }, BigInt(ms) << 18n)).toBe(dateMs)
     }
   })
-  fc.assert(holds)
+  await fc.assert(holds)
 })
 
 test("retention needs running time or later bases besides the database's time", () => {

@@ -2,7 +2,7 @@
 import { expect, spyOn, test } from "bun:test"
 import { makeKv } from "@reefkv/client/internal"
 import { makeDatabase } from "@reefkv/database/internal"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock, simulate } from "../../reefkv/src/testing.ts"
@@ -24,7 +24,7 @@ test("rows and their search table follow puts, deletes and expiries", async () =
     () => advanceClock(db, "1h")
   ]
   const step = fc.tuple(fc.constantFrom(...writes), fc.nat(5), fc.constantFrom("red", "green"))
-  for (const steps of fc.sample(fc.array(step, { maxLength: 4 }), 50)) {
+  for (const steps of await fc.sample(fc.array(step, { maxLength: 4 }), { numRuns: 50 })) {
     const rows = await compare(db, sql, items)
     const found = await rowsOf(
       sql,

@@ -1,7 +1,7 @@
 /** Compares random raw commands with a sorted map, in every API version. */
 import { expect, test } from "bun:test"
 import { type ApiVersion, compareBytes, concatBytes, keyspaceEnd, keyspacePrefix, kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { rawCompareAndSwap, rawDelete, rawDeleteRange, rawPut, rawScan } from "../src/index.ts"
 import { bytes, makeWorld, text } from "./support/world.ts"
 
@@ -55,7 +55,7 @@ const op: fc.Arbitrary<Op> = fc.oneof(
 for (const apiVersion of ["V1TTL", "V2"] satisfies ReadonlyArray<ApiVersion>) {
   test(apiVersion, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(op, { maxLength: 40 }), async (ops) => {
+      fc.property(fc.array(op, { maxLength: 40 }), async (ops) => {
         const w = await makeWorld({ apiVersion, scanSliceEntries: 2 })
         const form = (plain: string) => (apiVersion === "V2" ? concatBytes(prefix, bytes(plain)) : bytes(plain))
         const plainOf = (stored: Uint8Array) => text(apiVersion === "V2" ? stored.subarray(prefix.length) : stored)

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { EMPTY, kvrpcpb, nextKey, pairBytes } from "@reefkv/wire"
 import { ReplyMemory } from "@reefkv/wire/internal/replies"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { rawBatchGet } from "../src/raw/batchGet.ts"
 import { rawPut } from "../src/raw/put.ts"
 import { rawScan } from "../src/raw/scan.ts"
@@ -50,7 +50,7 @@ const checkSize = (reply, limit: number) => {
 }
 
 test("the pages of a scan add up to the scan without a limit, which is never cut", async () => {
-  const property = fc.asyncProperty(rows, pageBytes, fc.boolean(), fc.nat(3), async (given, limit, reverse, form) => {
+  const property = fc.property(rows, pageBytes, fc.boolean(), fc.nat(3), async (given, limit, reverse, form) => {
     await using worlds = await withRows(given)
     for (const [world, command] of [
       [worlds.txn, kvScan],
@@ -60,7 +60,7 @@ test("the pages of a scan add up to the scan without a limit, which is never cut
       const whole = await ask(world, command, scan)
       expect(whole.cut).toBeUndefined()
       const found = []
-      for (let startKey = EMPTY; ; ) {
+      for (let startKey = EMPTY; ;) {
         const reply = await ask(world, command, { ...scan, startKey, page: { bytes: limit } })
         found.push(...pairsIn(reply))
         checkSize(reply, limit)
@@ -74,13 +74,13 @@ test("the pages of a scan add up to the scan without a limit, which is never cut
 })
 
 test("a batch get covers exactly the keys that its cut names", async () => {
-  const property = fc.asyncProperty(rows, pageBytes, async (given, limit) => {
+  const property = fc.property(rows, pageBytes, async (given, limit) => {
     await using worlds = await withRows(given)
     for (const [world, command] of [
       [worlds.txn, kvBatchGet],
       [worlds.raw, rawBatchGet]
     ]) {
-      for (let keys = given.map((_, i) => bytes(keyOf(i))); keys.length > 0; ) {
+      for (let keys = given.map((_, i) => bytes(keyOf(i))); keys.length > 0;) {
         const reply = await ask(world, command, { keys, page: { bytes: limit } })
         const count = reply.cut?.keys ?? keys.length
         expect(count).toBeGreaterThan(0)
@@ -120,7 +120,7 @@ test("KvRead marks a full page of entries, and ends its values early", async () 
 
 test("a scan above the usual limit is built in several event-loop ticks, and has all pairs", async () => {
   const large = Array(12).fill({ size: 700, kind: "put" })
-  const property = fc.asyncProperty(rows, fc.boolean(), async (others, reverse) => {
+  const property = fc.property(rows, fc.boolean(), async (others, reverse) => {
     const given = [...large, ...others, ...large, ...large]
     await using plain = await withRows(given)
     await using sliced = await withRows(given, { replyMaxBytes: 4_000, scanSliceEntries: 2_048 })

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   compareBytes,
   encodeMemcomparable,
@@ -22,9 +22,9 @@ const nearby = fc.tuple(bytes, fc.nat(27), bytes, fc.nat(27), bytes).map(([key, 
   return { stored, region: metapb.Region.create({ id: 7, startKey, endKey }) }
 })
 
-test("a rounded region has memcomparable bounds and the transactional keys of the exact one", () => {
+test("a rounded region has memcomparable bounds and the transactional keys of the exact one", async () => {
   const seen = new Set<string>()
-  fc.assert(
+  await fc.assert(
     fc.property(nearby, ({ region, stored }) => {
       const rounded = roundedRegion(region)
       const isInside = regionContains(region, stored)

@@ -2,7 +2,7 @@
  * A second implementation to compare the generated codecs with: protobufjs on the same .proto files. A normal form makes the
  * values of both comparable.
  */
-import fc from "fast-check"
+import * as fc from "fast-check"
 import protobuf from "protobufjs"
 import { fullName, isJsNumber, loadFiles, propertyName } from "../scripts/schema.ts"
 

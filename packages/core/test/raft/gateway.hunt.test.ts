@@ -1,6 +1,6 @@
 /** Random messages never make a peer throw or break its invariants. */
 import { test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Message, MessageType } from "../../src/raft/message.ts"
 import { encodeRound } from "../../src/raft/readOnly.ts"
 import { type Peer, paperConfig } from "./support/Cluster.ts"
@@ -114,8 +114,8 @@ const starts: ReadonlyArray<readonly [string, () => Peer]> = [
 ]
 
 for (const [name, start] of starts) {
-  test(`a ${name} keeps its invariants under random messages`, () => {
-    fc.assert(
+  test(`a ${name} keeps its invariants under random messages`, async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 12 }), fc.nat(), (messages, ticks) => {
         const p = start()
         let tick = ticks
@@ -133,7 +133,7 @@ for (const [name, start] of starts) {
           p.node.assertInvariants()
         }
       }),
-      { numRuns: 1500, includeErrorInReport: true }
+      { numRuns: 1500, noDefaultPlugins: true, plugins: [fc.defaultReporter({ includeErrorInReport: true })] }
     )
   })
 }

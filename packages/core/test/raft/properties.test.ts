@@ -1,6 +1,6 @@
 /** Optimised code compared with naive models: quorums, log, inflights, memberships. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { changeMembership } from "../../src/raft/confChange.ts"
 import { Inflights } from "../../src/raft/inflights.ts"
 import { RaftLog } from "../../src/raft/log.ts"
@@ -23,8 +23,8 @@ function naiveCommitted(voters: ReadonlyArray<number>, match: (id: number) => nu
 }
 
 describe("quorum", () => {
-  test("majorityValue agrees with counting", () => {
-    fc.assert(
+  test("majorityValue agrees with counting", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { maxLength: 9 }), (values) => {
         const expected = naiveCommitted(
           values.map((_, i) => i),
@@ -37,8 +37,8 @@ describe("quorum", () => {
     )
   })
 
-  test("a joint commit index is the lower one of both halves", () => {
-    fc.assert(
+  test("a joint commit index is the lower one of both halves", async () => {
+    await fc.assert(
       fc.property(ids, ids, fc.array(fc.nat(20), { minLength: 10, maxLength: 10 }), (voters, votersOutgoing, match) => {
         fc.pre(voters.length > 0)
         const confState: ConfState = { voters, votersOutgoing, learners: [], learnersNext: [], autoLeave: false }
@@ -55,9 +55,9 @@ describe("quorum", () => {
     )
   })
 
-  test("a vote needs a majority of each half, and is lost when one half cannot reach it", () => {
+  test("a vote needs a majority of each half, and is lost when one half cannot reach it", async () => {
     const votes = fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.boolean()))
-    fc.assert(
+    await fc.assert(
       fc.property(ids, ids, votes, (incoming, outgoing, cast) => {
         const map = new Map(cast)
         const naive = (set: ReadonlyArray<number>) => {
@@ -75,8 +75,8 @@ describe("quorum", () => {
     )
   })
 
-  test("activity is counted in both halves, this peer included", () => {
-    fc.assert(
+  test("activity is counted in both halves, this peer included", async () => {
+    await fc.assert(
       fc.property(ids, ids, ids, (voters, votersOutgoing, active) => {
         fc.pre(voters.length > 0)
         const tracker = new Tracker(1, { ...confStateOf(voters), votersOutgoing }, 0, limits)
@@ -104,8 +104,8 @@ describe("memberships", () => {
     fc.constant(leaveJoint)
   )
 
-  test("every reachable membership is valid, and majorities of consecutive memberships overlap", () => {
-    fc.assert(
+  test("every reachable membership is valid, and majorities of consecutive memberships overlap", async () => {
+    await fc.assert(
       fc.property(fc.array(confChange, { maxLength: 30 }), (changes) => {
         let current = confStateOf([1, 2, 3])
         for (const cc of changes) {
@@ -122,8 +122,8 @@ describe("memberships", () => {
     )
   })
 
-  test("entering and leaving a joint configuration results in the requested membership", () => {
-    fc.assert(
+  test("entering and leaving a joint configuration results in the requested membership", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), (changes) => {
         const start: ConfState = { ...confStateOf([1, 2, 3]), learners: [4, 5] }
         const entered = changeMembership(start, { transition: "explicit", changes, context: new Uint8Array(0) })
@@ -153,8 +153,8 @@ describe("memberships", () => {
     )
   })
 
-  test("applying a change twice has the same result as applying it once", () => {
-    fc.assert(
+  test("applying a change twice has the same result as applying it once", async () => {
+    await fc.assert(
       fc.property(change, (c) => {
         const cc: ConfChangeV2 = { transition: "auto", changes: [c], context: new Uint8Array(0) }
         const once = changeMembership(confStateOf([1, 2, 3]), cc)
@@ -164,8 +164,8 @@ describe("memberships", () => {
     )
   })
 
-  test("progress follows the membership: new members are added, removed ones dropped, the others kept", () => {
-    fc.assert(
+  test("progress follows the membership: new members are added, removed ones dropped, the others kept", async () => {
+    await fc.assert(
       fc.property(fc.array(confChange, { maxLength: 10 }), (changes) => {
         let current = confStateOf([1, 2, 3])
         const tracker = new Tracker(1, current, 10, limits)
@@ -204,13 +204,13 @@ describe("memberships", () => {
 })
 
 describe("inflights", () => {
-  test("agree with a plain list", () => {
+  test("agree with a plain list", async () => {
     const op = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 50 }) }),
       fc.record({ free: fc.nat(60) }),
       fc.constant({ reset: 1 })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 20 }),
         fc.nat(100),
@@ -244,7 +244,7 @@ describe("inflights", () => {
 })
 
 describe("progress", () => {
-  test("match stays below next and never falls, in any order of events", () => {
+  test("match stays below next and never falls, in any order of events", async () => {
     const op = fc.oneof(
       fc.record({ ack: fc.nat(30) }),
       fc.record({ refuse: fc.nat(30), hint: fc.nat(30) }),
@@ -252,7 +252,7 @@ describe("progress", () => {
       fc.constantFrom({ become: "probe" as const }, { become: "replicate" as const }),
       fc.record({ snapshot: fc.nat(30) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(op, { maxLength: 60 }), (ops) => {
         const pr = new Progress(2, 5, false, true, limits)
         for (const o of ops) {
@@ -300,8 +300,8 @@ describe("the log", () => {
     fc.record({ kind: fc.constant("snapshot" as const), ahead: fc.integer({ min: 1, max: 5 }) })
   )
 
-  test("agrees with one plain list, wherever its entries are: buffer, storage or snapshot", () => {
-    fc.assert(
+  test("agrees with one plain list, wherever its entries are: buffer, storage or snapshot", async () => {
+    await fc.assert(
       fc.property(fc.array(op, { maxLength: 80 }), fc.constantFrom(100, 1 << 20), (ops, maxRetainedBytes) => {
         const storage = new MemoryStorage(confStateOf([1]))
         const log = new RaftLog(storage, 0, 0, 200, maxRetainedBytes)

@@ -1,6 +1,6 @@
 /** The safety properties of Raft in randomly driven groups; see support/World.ts. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { World, type WorldOptions } from "./support/World.ts"
 
 /** A longer search: `REEFKV_SEED=7 RAFT_RUNS=2000 RAFT_STEPS=12000 bun test packages/core/test/raft/safety.test.ts`. */
@@ -30,16 +30,21 @@ const worlds: ReadonlyArray<readonly [string, Partial<WorldOptions>]> = [
 
 describe("a randomly driven group", () => {
   for (const [name, options] of worlds) {
-    test(`is safe, and commits again after recovery, with ${name}`, () => {
+    test(`is safe, and commits again after recovery, with ${name}`, async () => {
       const totals: Record<string, number> = {}
-      fc.assert(
+      await fc.assert(
         fc.property(fc.integer({ min: 0, max: 2 ** 31 }), (life) => {
           const world = new World(life, { ...base, ...options })
           for (let i = 0; i < steps; i++) world.step()
           if (!world.recovers()) throw new Error("no leader commits after everything healed")
           for (const [key, count] of Object.entries(world.seen)) totals[key] = (totals[key] ?? 0) + count
         }),
-        { numRuns: runs, endOnFailure: true, includeErrorInReport: true }
+        {
+          numRuns: runs,
+          endOnFailure: true,
+          noDefaultPlugins: true,
+          plugins: [fc.defaultReporter({ includeErrorInReport: true })]
+        }
       )
       // The runs must have exercised the interesting cases.
       if (process.env["RAFT_TOTALS"]) console.log(name, JSON.stringify(totals))

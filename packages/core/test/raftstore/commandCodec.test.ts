@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { decode, encode, eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   type AdminCommand,
   CommandError,
@@ -80,8 +80,8 @@ const byTheBook = (head: CommandHeader, commands: ReadonlyArray<WriteCommand>): 
   )
 
 describe("data entries", () => {
-  test("are byte for byte what the generated codec writes, and read back as they were", () => {
-    fc.assert(
+  test("are byte for byte what the generated codec writes, and read back as they were", async () => {
+    await fc.assert(
       fc.property(someHeader, fc.array(someCommand, { maxLength: 6 }), (head, commands) => {
         const entry = encodeWrite(head, commands)
         expect(entry).toEqual(byTheBook(head, commands))
@@ -122,8 +122,8 @@ describe("data entries", () => {
     )
   })
 
-  test("arbitrary bytes decode to a command or throw CommandError", () => {
-    fc.assert(
+  test("arbitrary bytes decode to a command or throw CommandError", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
         try {
           decodeCommand(input)

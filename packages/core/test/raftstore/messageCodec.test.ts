@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { decode, encode, eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Message, MessageType, makeMessage } from "../../src/raft/index.ts"
 import { fromEraft, mayCreatePeer, toEraft, toRaftMessage } from "../../src/raftstore/codec/messageCodec.ts"
 import { bytes } from "./support/values.ts"
@@ -43,10 +43,10 @@ const someMessage: fc.Arbitrary<Message> = fc.record({
   context: someBytes
 })
 
-test("every field of a raft message crosses the wire", () => {
+test("every field of a raft message crosses the wire", async () => {
   const from = metapb.Peer.create({ id: 11, storeId: 1 })
   const to = metapb.Peer.create({ id: 12, storeId: 2 })
-  fc.assert(
+  await fc.assert(
     fc.property(someMessage, (message) => {
       const envelope = { regionId: 9, from, to, epoch: { confVer: 2, version: 3 } }
       const sent = encode(raft_serverpb.RaftMessage, toRaftMessage(envelope, message))

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   allStagedRange,
   applyStateKey,
@@ -96,8 +96,8 @@ test("records come back from the engine as they were put, and region states in o
   ))
 
 describe("decoding is total", () => {
-  test("arbitrary bytes decode to a state or throw a RecordError that names the key", () => {
-    fc.assert(
+  test("arbitrary bytes decode to a state or throw a RecordError that names the key", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (input) => {
         for (const decode of [decodeRegionState, decodeApplyState]) {
           try {

@@ -1,6 +1,6 @@
 /** Rules that hold for the plan of any set of replicas, however they overlap. Stores 4 and 5 have failed. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type OnStore, planRecovery } from "../../src/recovery/plan.ts"
 import { type HexRange, overlap, overlapSearch } from "../../src/recovery/ranges.ts"
 
@@ -45,19 +45,19 @@ const replicaOf = ({ end, id, isHalted, start, storeId, version }: Shape): OnSto
   }
 })
 
-test("the search for overlaps finds what comparing all ranges finds", () => {
-  fc.assert(
+test("the search for overlaps finds what comparing all ranges finds", async () => {
+  await fc.assert(
     fc.property(fc.array(ranges), ranges, (all, range) => {
       expect(new Set(overlapSearch(all)(range))).toEqual(new Set(all.filter((one) => overlap(one, range))))
     })
   )
 })
 
-test("every key is kept, stranded or lost exactly once, and lost only if no survivor has it", () => {
+test("every key is kept, stranded or lost exactly once, and lost only if no survivor has it", async () => {
   const shapes = fc.array(fc.tuple(ranges, fc.integer({ min: 1, max: 4 }), fc.boolean()), {
     maxLength: 5
   })
-  fc.assert(
+  await fc.assert(
     fc.property(shapes, (drawn) => {
       const held = drawn.map(([range, version, isHalted], i): Shape => {
         return { ...range, id: i + 1, storeId: i + 6, version, isHalted }

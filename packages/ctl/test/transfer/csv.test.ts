@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { parse } from "csv-parse/sync"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { guarded, unguarded } from "../../src/transfer/csvText.ts"
 import { csvLines } from "../../src/transfer/writeCsv.ts"
 import { libraries, people, texts, tickets } from "./definitions.ts"
@@ -173,7 +173,7 @@ test("no header, key or cell is a formula, and an import restores them", async (
   expect(await to.exported("texts")).toBe(await from.exported("texts"))
 
   const any = fc.string({ unit: fc.constantFrom(..."'=; \t\n\"a-") })
-  for (const one of fc.sample(any, { numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
+  for (const one of await fc.sample(any, { numRuns: 5_000 })) expect(unguarded(guarded(one))).toBe(one)
 })
 
 test("an apostrophe stays in a file that is no export", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { allIndexesOf, rowsOf, tuplesWith } from "@reefkv/format/internal"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { exportRows } from "../../src/transfer/index.ts"
@@ -23,7 +23,7 @@ test("every value, key and expiry comes back with the same bytes", async () => {
   const options = { values: leaves, withBigInt: true, withMap: true, withSet: true, withTypedArray: true }
   const key = fc.constantFrom("a", "$date", "$object", "$row", "toJSON", "constructor", "")
   const values = [
-    ...fc.sample(fc.anything({ ...options, key, maxDepth: 3 }), { numRuns: 300 }).map((part) => ({ part })),
+    ...(await fc.sample(fc.anything({ ...options, key, maxDepth: 3 }), { numRuns: 300 })).map((part) => ({ part })),
     [undefined, Number.NaN, -0, -Infinity, 2 ** 64, 1e21, new Date(Number.NaN), new Date(-1e14), /a+/gi],
     [Buffer.from("ab"), new ArrayBuffer(3), new Map([["__proto__", 1]]), "\ufeff\u2028\u001b"],
     { $date: "soon" },

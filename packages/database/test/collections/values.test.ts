@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util"
 import { runInNewContext } from "node:vm"
 import { decodeValue, encodeExactly } from "@reefkv/format"
 import { Encoder } from "cbor-x/encode"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { z } from "zod"
 import { collection, open, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { warn } from "../../src/events/events.ts"
@@ -80,7 +80,7 @@ test("subclasses, instances and values of other realms keep their content", asyn
   ])
 })
 
-test("random values are read back or refused", () => {
+test("random values are read back or refused", async () => {
   const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true }
   const isKept = (value: unknown) => {
     let bytes: Uint8Array
@@ -93,7 +93,7 @@ test("random values are read back or refused", () => {
     expect(isDeepStrictEqual(decodeValue(bytes), value) || value).toBe(true)
   }
   const values = fc.anything({ ...kinds, stringUnit: "binary" })
-  fc.assert(fc.property(values, isKept), { numRuns: 500 })
+  await fc.assert(fc.property(values, isKept), { numRuns: 500 })
 })
 
 test("values that the library has written by itself are read", () => {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { packKey } from "@reefkv/format"
 import { kvrpcpb, services } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   collection,
   type Database,
@@ -524,7 +524,7 @@ test("advanceClock expires the rows of a live query", async () => {
   expect((await iterator.next()).value).toEqual([])
 })
 
-test("RangeIndex finds the same ranges as a search through all of them", () => {
+test("RangeIndex finds the same ranges as a search through all of them", async () => {
   const key = fc.stringMatching(/^[a-d]{0,3}$/)
   const check = (ranges, keys) => {
     const index = new RangeIndex()
@@ -538,5 +538,5 @@ test("RangeIndex finds the same ranges as a search through all of them", () => {
     }
   }
   const ranges = fc.array(fc.tuple(key, key, fc.boolean()), { maxLength: 60, size: "max" })
-  fc.assert(fc.property(ranges, fc.array(key), check))
+  await fc.assert(fc.property(ranges, fc.array(key), check))
 })

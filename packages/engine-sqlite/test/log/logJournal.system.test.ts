@@ -16,7 +16,7 @@ import {
 } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeSqliteRaftLog } from "../../src/index.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
 import { RaftFile } from "../../src/log/RaftFile.ts"
@@ -62,70 +62,67 @@ test("after a crash at any time the log has all appends", async () => {
     withState: fc.boolean()
   })
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 5, maxLength: 40 }),
-      fc.constantFrom(1, 4_000, 60_000),
-      (steps, size) =>
-        runScoped(
-          Effect.gen(function* () {
-            const outer = yield* Scope.Scope
-            let directory = yield* newPath
-            const openLog = Effect.gen(function* () {
-              const scope = yield* Scope.fork(outer)
-              const options = { directory, entryCacheBytes: 4_000, logJournalBytes: size, checkpointWorker: false }
-              const log = yield* Scope.provide(
-                makeSqliteRaftLog({ ...options, blockingSyncs: steps.length % 2 === 0 }),
-                scope
-              )
-              expect(log.mismatches!()).toEqual([])
-              return { log, close: Scope.close(scope, Exit.void) }
-            })
-            const twin = new NaiveLog()
-            let open = yield* openLog
-            let term = 1
-            for (const { back, bytes: length, count, group, what, withState } of steps) {
-              term++
-              const known = twin.log(group)
-              if (what === "crash" || what === "reopen") {
-                // Compactions are durable with the next append.
-                yield* open.log.append([])
-                if (what === "crash") {
-                  const next = yield* newPath
-                  copyRunningStore(directory, next)
-                  yield* open.close
-                  directory = next
-                } else yield* open.close
-                open = yield* openLog
-                expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
-              } else if (what === "destroy") {
-                yield* open.log.destroy([group])
-                twin.groups.delete(group)
-              } else if (what === "compact") {
-                if (known === undefined) continue
-                const index = Math.max(known.truncated.index, known.lastIndex - back)
-                const mark = { index, term: open.log.term(group, index)! }
-                yield* open.log.compact([{ groupId: group, mark }])
-                twin.compact(group, mark)
-              } else {
-                const reset = what === "reset" ? { index: count, term } : undefined
-                const low = reset?.index ?? known?.truncated.index ?? 0
-                const first = Math.max(low, (reset?.index ?? known?.lastIndex ?? 0) - back) + 1
-                const append = {
-                  groupId: group,
-                  entries: entriesFrom(first, first + count - 1, term, length),
-                  state: withState ? bytes(term) : undefined,
-                  reset
-                }
-                yield* open.log.append([append])
-                twin.append([append])
-              }
-            }
-            expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
-            yield* open.close
-            open = yield* openLog
-            expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), fc.constantFrom(1, 4_000, 60_000), (steps, size) =>
+      runScoped(
+        Effect.gen(function* () {
+          const outer = yield* Scope.Scope
+          let directory = yield* newPath
+          const openLog = Effect.gen(function* () {
+            const scope = yield* Scope.fork(outer)
+            const options = { directory, entryCacheBytes: 4_000, logJournalBytes: size, checkpointWorker: false }
+            const log = yield* Scope.provide(
+              makeSqliteRaftLog({ ...options, blockingSyncs: steps.length % 2 === 0 }),
+              scope
+            )
+            expect(log.mismatches!()).toEqual([])
+            return { log, close: Scope.close(scope, Exit.void) }
           })
-        )
+          const twin = new NaiveLog()
+          let open = yield* openLog
+          let term = 1
+          for (const { back, bytes: length, count, group, what, withState } of steps) {
+            term++
+            const known = twin.log(group)
+            if (what === "crash" || what === "reopen") {
+              // Compactions are durable with the next append.
+              yield* open.log.append([])
+              if (what === "crash") {
+                const next = yield* newPath
+                copyRunningStore(directory, next)
+                yield* open.close
+                directory = next
+              } else yield* open.close
+              open = yield* openLog
+              expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
+            } else if (what === "destroy") {
+              yield* open.log.destroy([group])
+              twin.groups.delete(group)
+            } else if (what === "compact") {
+              if (known === undefined) continue
+              const index = Math.max(known.truncated.index, known.lastIndex - back)
+              const mark = { index, term: open.log.term(group, index)! }
+              yield* open.log.compact([{ groupId: group, mark }])
+              twin.compact(group, mark)
+            } else {
+              const reset = what === "reset" ? { index: count, term } : undefined
+              const low = reset?.index ?? known?.truncated.index ?? 0
+              const first = Math.max(low, (reset?.index ?? known?.lastIndex ?? 0) - back) + 1
+              const append = {
+                groupId: group,
+                entries: entriesFrom(first, first + count - 1, term, length),
+                state: withState ? bytes(term) : undefined,
+                reset
+              }
+              yield* open.log.append([append])
+              twin.append([append])
+            }
+          }
+          expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
+          yield* open.close
+          open = yield* openLog
+          expect(dumpLog(open.log)).toEqual(dumpNaiveLog(twin))
+        })
+      )
     ),
     { numRuns: 60 }
   )
@@ -257,7 +254,7 @@ test("while the second file cannot be created, the log accepts appends up to its
           expect(last).toBeLessThan(30)
           expect(yield* failureReason(append(last + 1))).toBe("io")
           rmSync(obstacle, { recursive: true })
-          for (const end = last + 30; last < end; ) yield* append(++last)
+          for (const end = last + 30; last < end;) yield* append(++last)
           expect(log.entries(1, 1, last + 1, Number.MAX_SAFE_INTEGER).length).toBe(last)
         })
       )

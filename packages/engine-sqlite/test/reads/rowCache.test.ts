@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import type { ColumnFamily, KeyRange, ReadView, WriteOp } from "@reefkv/engine"
 import { batchOf, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { newPath } from "../temporary.ts"
 
@@ -32,7 +32,7 @@ test("gets and first rows after random writes agree with a sorted array", async 
   // A cache of 1 kB is often full, and one of 1 MB never.
   const cacheBytes = fc.constantFrom(1_000, 1_000_000)
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 12 }), cacheBytes, key, (steps, rowCacheBytes, end) =>
+    fc.property(fc.array(step, { minLength: 2, maxLength: 12 }), cacheBytes, key, (steps, rowCacheBytes, end) =>
       runScoped(
         Effect.gen(function* () {
           const directory = yield* newPath

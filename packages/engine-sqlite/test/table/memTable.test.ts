@@ -8,7 +8,7 @@ import { deleted } from "@reefkv/engine/table"
 import { bytes, dumpView, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { Journal, readJournal } from "../../src/journal/Journal.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
@@ -48,8 +48,8 @@ const linesOf = (table: FamilyTable, range: CursorRange, afterEach = () => {}): 
   return lines
 }
 
-test("a state of a memtable agrees with a sorted array, also while writes follow", () => {
-  fc.assert(
+test("a state of a memtable agrees with a sorted array, also while writes follow", async () => {
+  await fc.assert(
     fc.property(batch, batch, key, key, fc.boolean(), (first, later, start, end, reverse) => {
       const table = new NumberedMemTable(1, false)
       const twin = new NaiveState()

@@ -1,7 +1,7 @@
 /** Tests of reads whose rows an engine may keep in memory: locks, and versions of one key (`ScanOptions.versions`). */
 import { expect, test } from "bun:test"
 import { Effect, type Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Derive, type Derived, type EngineService, type ReadView, versionBytes } from "../Engine.ts"
 import type { EngineError } from "../EngineError.ts"
 import { successor } from "../tree/index.ts"
@@ -78,7 +78,7 @@ export const cachedReads = (
   test("locks and versions after random writes agree with a sorted array", async () => {
     const step = fc.record({ ops: fc.array(change, { minLength: 1, maxLength: 8 }), reads: fc.array(read) })
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 20 }), (steps) =>
+      fc.property(fc.array(step, { minLength: 4, maxLength: 20 }), (steps) =>
         runScoped(
           Effect.gen(function* () {
             const engine = yield* make

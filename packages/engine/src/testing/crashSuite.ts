@@ -7,7 +7,7 @@
  */
 import { describe, expect, test } from "bun:test"
 import { Effect, type Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { EngineService } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 import type { RaftLogService } from "../RaftLog.ts"
@@ -190,7 +190,7 @@ export const crashSuite = (name: string, harness: CrashHarness): void => {
     test("after random batches, syncs and crashes the state is that of the first n batches", async () => {
       const step = fc.record({ ops: batchArbitrary, sync: fc.nat(4).map((n) => n === 0) })
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 15 }), fc.double({ min: 0, max: 1, noNaN: true }), (steps, keep) =>
+        fc.property(fc.array(step, { maxLength: 15 }), fc.double({ min: 0, max: 1, noNaN: true }), (steps, keep) =>
           runScoped(
             Effect.gen(function* () {
               const store = yield* harness.make

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "bun:test"
 import { Cause, Effect, Exit, Fiber, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { allFamilies, type ColumnFamily, columnFamilies, rawFamilies } from "../ColumnFamily.ts"
 import type { EngineService, ReadView, ScanOptions } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
@@ -394,7 +394,7 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
     test("random batches, reads and snapshots agree with a sorted array", async () => {
       const step = fc.record({ ops: batchArbitrary, scan: scanArbitrary, snapshot: fc.nat(5), read: keyArbitrary })
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), rangeArbitrary, (steps, range) =>
+        fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), rangeArbitrary, (steps, range) =>
           runScoped(
             Effect.gen(function* () {
               const engine = yield* harness.make

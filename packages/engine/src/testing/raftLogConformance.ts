@@ -1,7 +1,7 @@
 /** Tests that every raft log must pass. */
 import { describe, expect, test } from "bun:test"
 import { Effect, type Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { EngineError } from "../EngineError.ts"
 import type { GroupAppend, GroupLog, LogEntry, RaftLogService } from "../RaftLog.ts"
 import { bytes, defectOf, failureReason, reasonOf, runScoped } from "./engineConformance.ts"
@@ -251,7 +251,7 @@ export const raftLogConformance = (name: string, harness: RaftLogHarness): void 
         maxBytes: fc.nat(400)
       })
       await fc.assert(
-        fc.asyncProperty(fc.array(change, { maxLength: 25 }), (changes) =>
+        fc.property(fc.array(change, { maxLength: 25 }), (changes) =>
           runScoped(
             Effect.gen(function* () {
               const log = yield* harness.make

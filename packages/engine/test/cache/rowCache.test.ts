@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { absent, RowCache } from "../../src/cache/RowCache.ts"
 
 const keyOf = (n: number): Uint8Array => new TextEncoder().encode(`user${n}`)
 
-test("a row in the cache is the one that was added after the last write of its key", () => {
+test("a row in the cache is the one that was added after the last write of its key", async () => {
   const step = fc.record({
     what: fc.nat(100),
     cf: fc.constantFrom("default", "write"),
@@ -12,7 +12,7 @@ test("a row in the cache is the one that was added after the last write of its k
     length: fc.oneof(fc.constantFrom(-1, 0, 9_000, 70_000), fc.nat(300))
   })
   let hits = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(0, 700, 4_000, 100_000),
       fc.array(step, { minLength: 500, maxLength: 500 }),

@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { hashOf } from "../../src/cache/hashOf.ts"
 import { newKeysMax, VersionRows, versionsMax } from "../../src/cache/VersionRows.ts"
 
@@ -50,12 +50,12 @@ test("a load of new keys does not fill the cache, and a key that is requested re
   expect(keys.filter((key) => rows.at(key) !== undefined).length).toBeLessThan(1.1 * newKeysMax)
 })
 
-test("the count of bytes stays exact, so that the cache neither outgrows its limit nor shrinks over time", () => {
+test("the count of bytes stays exact, so that the cache neither outgrows its limit nor shrinks over time", async () => {
   const keyOf = (n: number) => (n < 8 ? Uint8Array.of(n) : Uint8Array.of((n - 8) ^ 160, 0, 0, 0))
   expect(hashOf(keyOf(9), 4)).toBe(hashOf(keyOf(1), 1))
   const bytesMax = 3_000
   const step = fc.record({ what: fc.nat(40), n: fc.nat(10), version: fc.nat(3), size: fc.nat(300) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 100, maxLength: 100 }), (steps) => {
       const cache = new VersionRows(bytesMax)
       for (const { n, size, version, what } of steps) {

@@ -1,6 +1,6 @@
 /** A lock that is written and deleted in the same memtable never reaches the files. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { WriteBatch } from "../../src/index.ts"
 import { LayeredView, MemTableStack } from "../../src/internal/index.ts"
 import { BlockPool, deleted, MemTable, Writes } from "../../src/table/index.ts"
@@ -108,7 +108,7 @@ test("a deleted range still hides the locks of the file after ended locks were f
   expect(stack.view.get("lock", bytes("a"))).toBeUndefined()
 })
 
-test("the latest state and each snapshot agree with a map, through flushes and freed memory", () => {
+test("the latest state and each snapshot agree with a map, through flushes and freed memory", async () => {
   const keys = fc.record({ from: fc.nat(1_500), count: fc.constantFrom(1, 30, 1_200, 2_700) })
   const step = fc.oneof(
     { weight: 3, arbitrary: fc.record({ keys, isPut: fc.boolean() }) },
@@ -137,5 +137,5 @@ test("the latest state and each snapshot agree with a map, through flushes and f
       expect(found.map((value) => value && text(value))).toEqual(some.map((key) => expected.get(key)))
     }
   })
-  fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: 30 })
 })

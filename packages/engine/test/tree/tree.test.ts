@@ -1,6 +1,6 @@
 /** Compares the tree with a sorted array, with clones made between the changes. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { compareBytes } from "../../src/tree/node.ts"
 import { Tree } from "../../src/tree/Tree.ts"
 
@@ -52,8 +52,8 @@ const numbered = (n: number) => Uint8Array.of((n >> 8) & 255, n & 255)
 /** Small nodes make deep trees with few entries. */
 const nodeSize = fc.constantFrom(undefined, 4, 8)
 
-test("random changes, scans, ranks and sums agree with a sorted array; clones do not change", () => {
-  fc.assert(
+test("random changes, scans, ranks and sums agree with a sorted array; clones do not change", async () => {
+  await fc.assert(
     fc.property(
       nodeSize,
       fc.array(operation, { maxLength: 60 }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { HpackDecoder, HpackError } from "../../src/http2/HpackDecoder.ts"
 import { headerBlock } from "../../src/http2/headerBlock.ts"
 import { huffmanLengths, staticTable } from "../../src/http2/hpackTables.ts"
@@ -103,8 +103,8 @@ const huffman = (text: Buffer): Buffer => {
   return Buffer.from((bits.match(/.{8}/g) ?? []).map((byte) => Number.parseInt(byte, 2)))
 }
 
-test("every byte has its Huffman code", () => {
-  fc.assert(
+test("every byte has its Huffman code", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const text = Buffer.from(bytes)
       const coded = huffman(text)
@@ -122,9 +122,9 @@ test("every byte has its Huffman code", () => {
   }
 })
 
-test("encoded headers decode to the same, also with long values", () => {
+test("encoded headers decode to the same, also with long values", async () => {
   const text = (maxLength: number) => fc.uint8Array({ maxLength }).map((bytes) => Buffer.from(bytes).toString("latin1"))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text(200), text(3_000)), { maxLength: 8 }), (headers) => {
       expect(new HpackDecoder().decode(headerBlock(headers), listMax)).toEqual(headers)
     }),
@@ -163,8 +163,8 @@ describe("rejected", () => {
     expect(() => decoder.decode(Buffer.alloc(100, 0xbe), listMax)).toThrow(HpackError)
   })
 
-  test("any bytes decode to headers or throw an HpackError", () => {
-    fc.assert(
+  test("any bytes decode to headers or throw an HpackError", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 4 }), (blocks) => {
         const decoder = new HpackDecoder()
         try {

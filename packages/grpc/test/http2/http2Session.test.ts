@@ -1,6 +1,6 @@
 /** Tests the session with single frames, over a socket in memory. */
 import { describe, expect, spyOn, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { ErrorCode, Flag, Frame, frameBytesMax, preface, receiveWindow, Setting } from "../../src/http2/frames.ts"
 import { Http2Session, headerBytesMax } from "../../src/http2/Http2Session.ts"
 import type { Http2Stream } from "../../src/http2/Http2Stream.ts"
@@ -467,7 +467,7 @@ describe("the connection", () => {
       "5 ended"
     ])
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(conversation.length), { maxLength: 12 }), async (cuts) => {
+      fc.property(fc.array(fc.nat(conversation.length), { maxLength: 12 }), async (cuts) => {
         const one = serve()
         const at = [0, ...cuts.sort((a, b) => a - b), conversation.length]
         for (let i = 1; i < at.length; i++) await one.send(conversation.subarray(at[i - 1], at[i]))
@@ -488,7 +488,7 @@ describe("the connection", () => {
       })
       .map(({ flags, payload, stream, type }) => frame(type, flags, stream, payload))
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.oneof(anyFrame, fc.constant(request(1))), { maxLength: 12 }), async (frames) => {
+      fc.property(fc.array(fc.oneof(anyFrame, fc.constant(request(1))), { maxLength: 12 }), async (frames) => {
         const one = serve((stream) => {
           stream.headers(answer, false)
           stream.send(nothing, body(10))
@@ -508,8 +508,8 @@ describe("MessageReader", () => {
   const encoded = (messages: ReadonlyArray<Uint8Array>): Buffer =>
     Buffer.concat(messages.flatMap((message) => [Buffer.from([0]), uint32(message.length), Buffer.from(message)]))
 
-  test("messages divided anywhere arrive complete and in order, each in its own memory", () => {
-    fc.assert(
+  test("messages divided anywhere arrive complete and in order, each in its own memory", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 6 }),
         fc.array(fc.nat(400), { maxLength: 10 }),

@@ -1,7 +1,7 @@
 /** Tests the rules of the cache one by one, and compares it with a naive implementation. */
 import { describe, expect, test } from "bun:test"
 import { compareBytes, EMPTY, KEYSPACE_ID_NONE, keyInRange, makeKeyCodec, metapb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type CachedRegion, RegionCache } from "../../src/routing/RegionCache.ts"
 import { bytes } from "../FakeCluster.ts"
 
@@ -178,7 +178,7 @@ class NaiveCache {
   }
 }
 
-test("the cache agrees with a naive implementation", () => {
+test("the cache agrees with a naive implementation", async () => {
   const letter = fc.constantFrom("", "a", "b", "c", "d", "e", "f", "g", "h")
   const operation = fc.oneof(
     {
@@ -194,7 +194,7 @@ test("the cache agrees with a naive implementation", () => {
     },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant("drop" as const), key: letter }) }
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
       const cache = makeCache()
       const naive = new NaiveCache()

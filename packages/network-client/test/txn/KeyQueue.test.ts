@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { KeyQueue, type QueuePosition } from "../../src/txn/locks/KeyQueue.ts"
 
 const key = fc.nat(7)
@@ -12,9 +12,9 @@ const claims = fc.oneof(
   }))
 )
 
-test("a position has its turn exactly when no earlier position has one of its keys", () => {
+test("a position has its turn exactly when no earlier position has one of its keys", async () => {
   const steps = fc.array(fc.oneof(claims, claims, fc.nat()), { minLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const queue = new KeyQueue()
       let open: Array<{ keys: Array<number>; position: QueuePosition; hasTurn: boolean }> = []

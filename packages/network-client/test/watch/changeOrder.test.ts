@@ -1,6 +1,6 @@
 /** ChangeOrder alone: changes of many spans, with restarts, splits and little memory, against the sorted list of all commits. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { ChangeOrder, type ChangeRow, type Span } from "../../src/watch/ChangeOrder.ts"
 import { bytes } from "../FakeCluster.ts"
 
@@ -50,7 +50,7 @@ interface Sent {
   next: number
 }
 
-test("every change once and in order, in bounded memory, whatever is resolved, restarted, split or dropped", () => {
+test("every change once and in order, in bounded memory, whatever is resolved, restarted, split or dropped", async () => {
   const commits = fc
     .array(fc.record({ key: fc.constantFrom(...letters), gap: fc.nat(2), size: fc.constantFrom(1, 400) }), {
       minLength: 1,
@@ -132,5 +132,5 @@ test("every change once and in order, in bounded memory, whatever is resolved, r
     expect(taken.map(shown)).toEqual(sorted.map(shown))
     expect(order.size).toBe(0)
   })
-  fc.assert(property, { numRuns: 500 })
+  await fc.assert(property, { numRuns: 500 })
 })

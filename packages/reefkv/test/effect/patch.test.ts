@@ -1,7 +1,7 @@
 /** A patch decodes with a changed copy of an Effect schema. package.system.test.ts runs these tests on the built package too. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import * as own from "effect"
-import * as later from "effect42"
+import * as earlier from "effect41"
 import { collection, type Database, open } from "../../src/index.ts"
 
 let db: Database
@@ -14,7 +14,7 @@ let tables = 0
 
 describe.each([
   ["the version of the package", own],
-  ["a later version", later]
+  ["an earlier version", earlier]
 ])("Effect in %s", (_, library) => {
   const { Effect, Schema: S, SchemaGetter } = library as typeof own
   const tableOf = (schema) =>

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Schema as S4 } from "effect"
 import { Either as Either3, Schema as S3 } from "effect3"
-import { Effect as Effect42, Schema as S42 } from "effect42"
+import { Effect as Effect41, Schema as S41 } from "effect41"
 import { collection, type Database, type DatabaseEvent, unchecked } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
@@ -45,7 +45,7 @@ describe.each([
     }
   ],
   ["the bundled Effect", ofEffect4(S4, Effect)],
-  ["Effect 4.2", ofEffect4(S42, Effect42)]
+  ["Effect 4.1", ofEffect4(S41, Effect41)]
 ])("%s", (_, { Date: DateField, defaulted, S, standard }) => {
   class Price extends S.Class("Price")({ cents: S.Int, plan: defaulted }) {}
 

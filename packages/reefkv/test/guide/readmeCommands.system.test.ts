@@ -58,7 +58,7 @@ test("the tested commands are those of the README", () => {
 const onPlayground = [
   "bun start",
   "bun run ctl status",
-  "bun run ctl get city/NZ/Gore/093560",
+  "bun run ctl get city/NZ/Gore/087744",
   'bun run ctl sql "select city, country from demo_cities join demo_countries using (code) limit 5"'
 ]
 testCommands(onPlayground, async (start, status, get, sql) => {

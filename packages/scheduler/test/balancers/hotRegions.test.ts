@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { balanceLeader } from "../../src/balancers/balanceLeader.ts"
 import { balanceRegion } from "../../src/balancers/balanceRegion.ts"
 import { balanceHotRegion, keepsLoadEven } from "../../src/balancers/hotRegion.ts"
@@ -82,13 +82,13 @@ test("a store without replicas gets a hot leader, and the writes of a follower",
   expect(descOf(balanceHotRegion(world.view))).toBe("move-hot-peer")
 })
 
-test("the three balancers together converge, from any start", () => {
+test("the three balancers together converge, from any start", async () => {
   const region = fc.record({
     stores: fc.shuffledSubarray([1, 2, 3, 4, 5], { minLength: 3, maxLength: 3 }),
     reads: fc.constantFrom(0, 0, 0, 300, 1_000, 5_000),
     writeLoad: fc.constantFrom(0, 0, 0, 300, 2_000)
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(region, { minLength: 2, maxLength: 16 }), (regions) => {
       const world = worldOf(
         [1, 2, 3, 4, 5],

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { balanceRegion } from "../../src/balancers/balanceRegion.ts"
 import { checkRegion } from "../../src/checkers/index.ts"
 import { isVoter } from "../../src/cluster/RegionInfo.ts"
@@ -92,10 +92,10 @@ describe("placing", () => {
     expect(votersOf(world)).toEqual([1, 3, 4])
   })
 
-  test("from any start, checkers, balance and scatter end with no majority in one zone", () => {
+  test("from any start, checkers, balance and scatter end with no majority in one zone", async () => {
     const place = fc.tuple(fc.constantFrom("a", "b", "c", "d"), fc.constantFrom("1", "2")).map((two) => two.join(""))
     const sixStores = fc.shuffledSubarray(["a1", "a2", "b1", "b1", "c1", "c2"], { minLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         sixStores,
         fc.array(place, { maxLength: 3 }),

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "bun:test"
 import { rangesOverlap } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { judgeHeartbeat } from "../../src/cluster/heartbeat.ts"
 import { type RegionInfo, unreportedRegion } from "../../src/cluster/RegionInfo.ts"
 import { IdSet, Regions, regionCountOf } from "../../src/cluster/Regions.ts"
 import { keyBeforeEnd, RegionTree } from "../../src/cluster/RegionTree.ts"
 import { bytes, heartbeatOf, makePeer, makeRegion, none } from "../support.ts"
 
-const check = <T>(property: fc.IProperty<T>, numRuns = 300): void => fc.assert(property, { numRuns })
+const check = <T>(property: fc.Property<T>, numRuns = 300): Promise<void> => fc.assert(property, { numRuns })
 
 const info = (id: number, start: string, end: string, version = 1): RegionInfo =>
   unreportedRegion(makeRegion(id, start, end, { version }))
@@ -85,13 +85,13 @@ describe("RegionTree", () => {
     expect(() => new RegionTree().put(info(1, "b", "b"))).toThrow("empty range")
   })
 
-  test("property: equal to a plain list after puts and removals", () => {
+  test("property: equal to a plain list after puts and removals", async () => {
     const keyArb = fc.integer({ min: 0, max: 12 }).map((at) => (at === 0 ? "" : String.fromCharCode(96 + at)))
     const action = fc.oneof(
       fc.record({ type: fc.constant("put" as const), start: keyArb, end: keyArb }),
       fc.record({ type: fc.constant("remove" as const), start: keyArb, end: keyArb })
     )
-    check(
+    await check(
       fc.property(
         fc.array(action, { maxLength: 40 }),
         keyArb,
@@ -142,8 +142,8 @@ describe("RegionTree", () => {
   })
 })
 
-test("property: IdSet holds what a Set holds, and its positions reach every id", () => {
-  check(
+test("property: IdSet holds what a Set holds, and its positions reach every id", async () => {
+  await check(
     fc.property(fc.array(fc.tuple(fc.boolean(), fc.integer({ min: 1, max: 9 }))), (actions) => {
       const set = new IdSet()
       const naive = new Set<number>()
@@ -208,7 +208,7 @@ describe("Regions", () => {
     expect(regions.invariants()).toEqual([])
   })
 
-  test("property: indexes agree after any accepted heartbeats, and epochs never fall", () => {
+  test("property: indexes agree after any accepted heartbeats, and epochs never fall", async () => {
     const keyArb = fc.integer({ min: 0, max: 6 }).map((at) => (at === 0 ? "" : String.fromCharCode(96 + at)))
     const beat = fc.record({
       id: fc.integer({ min: 1, max: 5 }),
@@ -220,7 +220,7 @@ describe("Regions", () => {
       stores: fc.uniqueArray(fc.integer({ min: 1, max: 4 }), { minLength: 1 }),
       size: fc.integer({ min: 0, max: 9 })
     })
-    check(
+    await check(
       fc.property(fc.array(beat, { maxLength: 60 }), (beats) => {
         const regions = new Regions()
         for (const { id, start, end, version, confVer, term, stores, size } of beats) {

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { EtcdService } from "../../src/index.ts"
 import { answerText, EtcdModel, eventTexts, keyText, type ModelOp, requestOp } from "../etcdModel.ts"
 import { bytes, MemoryDisk, run, startScheduler } from "../support.ts"
@@ -56,7 +56,7 @@ const leaseSeven = etcdserverpb.LeaseGrantRequest.create({ id: 7n, ttl: 60n })
 
 test("random commands give the answers of a naive model", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(command, { minLength: 5, maxLength: 40 }), (commands) =>
+    fc.property(fc.array(command, { minLength: 5, maxLength: 40 }), (commands) =>
       run(
         Effect.gen(function* () {
           const disk = new MemoryDisk()

@@ -5,7 +5,7 @@ import { MemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp, EMPTY, etcdserverpb, KEYSPACE_ID_NONE, pdpb, physicalMsOf } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { reportIntervalMs } from "../../src/gc/AutomaticGc.ts"
 import { TimestampRanges } from "../../src/gc/TimestampRanges.ts"
 import { isRisk, makeScheduler, SAVED_SAFE_POINT_KEY } from "../../src/index.ts"
@@ -221,12 +221,12 @@ test("ranges that are not in order are refused", () =>
     expect((yield* refusalOf(service.reportResolvedTs(storeId, 1n, report))).message).toContain("not in order")
   }))
 
-test("property: the lowest timestamp of ranges is that of the key whose highest report is the lowest", () => {
+test("property: the lowest timestamp of ranges is that of the key whose highest report is the lowest", async () => {
   const keys = 8
   const keyOf = (i) => (i === 0 || i === keys ? EMPTY : Uint8Array.of(i))
   // A timestamp for each key, or 0 for none. Adjacent keys with equal timestamps above 2 form one range.
   const report = fc.array(fc.integer({ min: 0, max: 5 }), { minLength: keys, maxLength: keys })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(report, { maxLength: 8 }), (reports) => {
       const all = new TimestampRanges()
       const model = new Array(keys).fill(0)

@@ -1,6 +1,6 @@
 /** Tokens of a resource group: clients never get more than its rate allows, and get all of it if they want it. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { TokenBucket } from "../../src/keyspaces/TokenBucket.ts"
 
 const request = (tokens: number, clientId = 1n, periodMs = 5_000) => ({ tokens, clientId, periodMs })
@@ -41,8 +41,8 @@ test("two clients that always want more get equal shares after the first period"
   expect(granted).toEqual([2_250, 2_250])
 })
 
-test("property: grants stay within the burst, the refill and one borrowed period, and greedy clients get the rate", () => {
-  fc.assert(
+test("property: grants stay within the burst, the refill and one borrowed period, and greedy clients get the rate", async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 100_000 }),
       fc.integer({ min: 0, max: 1_000_000 }),

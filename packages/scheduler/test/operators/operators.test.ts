@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { eraftpb, metapb, pdpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { OperatorKind } from "../../src/cluster/ClusterView.ts"
 import type { RegionInfo } from "../../src/cluster/RegionInfo.ts"
 import { defaultSchedulerConfig, type SchedulerConfig, type SchedulerEvent } from "../../src/index.ts"
@@ -198,9 +198,9 @@ describe("steps from targets", () => {
     expect(build(regionOf({ stores: [1] }), voters(), true)).toContain("may lead")
   })
 
-  test("property: the steps reach any target; the leader is always a voter; never fewer voters than at the start or the end", () => {
+  test("property: the steps reach any target; the leader is always a voter; never fewer voters than at the start or the end", async () => {
     const stores = fc.uniqueArray(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 5 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         stores,
         stores,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { unreportedRegion } from "../../src/cluster/RegionInfo.ts"
 import { Regions } from "../../src/cluster/Regions.ts"
 import { batchScan } from "../../src/regions/lookups.ts"
@@ -104,10 +104,10 @@ describe("BatchScanRegions", () => {
       })
     ))
 
-  test("property: the result equals a lookup of every key", () => {
+  test("property: the result equals a lookup of every key", async () => {
     const letters = "abcdefghij"
     const cuts = fc.uniqueArray(fc.integer({ min: 1, max: 8 }), { maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         cuts,
         fc.uniqueArray(fc.integer({ min: 0, max: 8 }), { maxLength: 2 }),

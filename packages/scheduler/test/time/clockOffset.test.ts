@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp } from "@reefkv/wire"
 import { Clock, Duration, Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MachineTime } from "../../src/index.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { settleMs } from "../../src/time/Steps.ts"
@@ -73,7 +73,7 @@ const runs = { numRuns: 100 }
 
 test("property: over clock steps and restarts, the time rises, dates match the clock, and a step closes the offset first", () =>
   fc.assert(
-    fc.asyncProperty(storiesOf(-epochMs, -year, -hour, 5_000, hour, year), async (story) => {
+    fc.property(storiesOf(-epochMs, -year, -hour, 5_000, hour, year), async (story) => {
       const machine = await new Machine().start()
       for (const [how, ms, wrongMs] of story) {
         const beforeMs = await machine.nowMs()
@@ -89,7 +89,7 @@ test("property: over clock steps and restarts, the time rises, dates match the c
 
 test("property: a clock that is set back by years expires nothing early, and leaves no offset once corrected", () =>
   fc.assert(
-    fc.asyncProperty(storiesOf(-epochMs, -30 * year, -year), async (story) => {
+    fc.property(storiesOf(-epochMs, -30 * year, -year), async (story) => {
       const machine = await new Machine().start()
       for (const step of story) {
         await machine.pass(...step)

@@ -5,7 +5,7 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp } from "@reefkv/wire"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { elapsedOnMachine, MachineTime, makeEmbeddedTime, makeScheduler, makeStoreTime } from "../../src/index.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { settleMs } from "../../src/time/Steps.ts"
@@ -78,7 +78,7 @@ describe("the time of timestamps", () => {
       fc.record({ type: fc.constantFrom("close" as const, "crash" as const), ms: fc.integer({ min: 0, max: 5_000 }) })
     )
     return fc.assert(
-      fc.asyncProperty(fc.array(action, { maxLength: 25 }), (actions) =>
+      fc.property(fc.array(action, { maxLength: 25 }), (actions) =>
         run(
           Effect.gen(function* () {
             const host = yield* machine

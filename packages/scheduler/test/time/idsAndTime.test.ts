@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeIdAllocator } from "../../src/records/IdAllocator.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { logicalEnd, makeTso, type Tso } from "../../src/time/Tso.ts"
@@ -48,7 +48,7 @@ describe("ids", () => {
 
   test("property: ids are unique over restarts and crashes", () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.oneof(fc.integer({ min: 1, max: 30 }), fc.constantFrom("restart", "crash")), { maxLength: 40 }),
         (actions) =>
           run(
@@ -229,7 +229,7 @@ describe("timestamps", () => {
       fc.record({ type: fc.constantFrom("restart" as const, "crash" as const) })
     )
     return fc.assert(
-      fc.asyncProperty(fc.array(action, { maxLength: 50 }), (actions) =>
+      fc.property(fc.array(action, { maxLength: 50 }), (actions) =>
         run(
           Effect.gen(function* () {
             let now = 1_000_000

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { compareBytes, EMPTY, encodeMemcomparable, metapb, pdpb, roundedRegion } from "@reefkv/wire"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { lookupsFor } from "../../src/pd/regionLookups.ts"
 
 const text = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 3 })
@@ -24,7 +24,7 @@ const overlapping = (regions, ranges) =>
     ranges.some(({ endKey, startKey }) => isBelow(one.startKey, endKey) && isBelow(startKey, one.endKey))
   )
 
-test("a scan returns exactly the rounded regions that overlap its ranges", () => {
+test("a scan returns exactly the rounded regions that overlap its ranges", async () => {
   let leftOut = 0
   const property = fc.property(
     sorted(fc.oneof(rawBound, txnKey), 1),
@@ -55,6 +55,6 @@ test("a scan returns exactly the rounded regions that overlap its ranges", () =>
       if (rounded(overlapping(regions, ranges)).length > overlapping(rounded(regions), ranges).length) leftOut++
     }
   )
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
   expect(leftOut).toBeGreaterThan(5)
 })

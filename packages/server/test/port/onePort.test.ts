@@ -6,7 +6,7 @@ import * as grpc from "@grpc/grpc-js"
 import { layerNotices, Notices } from "@reefkv/scheduler/internal"
 import { decode, encode, health, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { freePort } from "../../../process/src/testing/freeAddresses.ts"
 import { listen, type OnePort, type Protocol, parseAddress, protocolOf } from "../../src/port/OnePort.ts"
 
@@ -118,8 +118,8 @@ describe("protocolOf", () => {
       expect(of(bytes)).toBe("neither")
     }
   })
-  test("accepts any bytes, never changes its result, and needs at most 16 bytes", () => {
-    fc.assert(
+  test("accepts any bytes, never changes its result, and needs at most 16 bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         let decided: Protocol = "undecided"
         for (let n = 0; n <= bytes.length; n++) {

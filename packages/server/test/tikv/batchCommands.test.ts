@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
 import { kvrpcpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { bytes, makeStore, openBatch, run, text } from "../support/store.ts"
 
 const { methods } = services.Tikv
@@ -169,7 +169,7 @@ describe("BatchCommands", () => {
         })
         yield* Effect.tryPromise(() =>
           fc.assert(
-            fc.asyncProperty(plan, ({ frames, idBase, shuffle }) =>
+            fc.property(plan, ({ frames, idBase, shuffle }) =>
               Effect.runPromise(
                 Effect.gen(function* () {
                   const batch = yield* openBatch(channel)

@@ -1,13 +1,13 @@
 /** The messages of one pass are divided into few frames, in order; only a single large message may exceed the limit. */
 import { describe, expect, test } from "bun:test"
 import { decode, encode, eraftpb, raft_serverpb, tikvpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { estimateBytes, framesOf } from "../../src/store/transport/raftFrames.ts"
 import { message } from "./fixtures.ts"
 
 describe("framesOf", () => {
-  test("keeps all messages in order, fills frames, and exceeds the limit only with a single message", () => {
-    fc.assert(
+  test("keeps all messages in order, fills frames, and exceeds the limit only with a single message", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat({ max: 400 }), { maxLength: 60 }),
         fc.integer({ min: 1, max: 2_000 }),

@@ -1,6 +1,6 @@
 /** The checker is right about known histories, and agrees with a search through all orders. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { checkHistory, type HistoryEntry, type Operation } from "../../src/index.ts"
 
 const entry = (called: number, returned: number, operation: Operation): HistoryEntry => ({
@@ -59,7 +59,7 @@ const naive = (entries: ReadonlyArray<HistoryEntry>, value?: string): boolean =>
   })
 }
 
-test("agrees with a search through all orders", () => {
+test("agrees with a search through all orders", async () => {
   const value = fc.constantFrom("a", "b")
   const maybe = fc.option(value, { nil: undefined })
   const operation: fc.Arbitrary<Operation> = fc.oneof(
@@ -82,7 +82,7 @@ test("agrees with a search through all orders", () => {
     })
   )
   let wrong = 0
-  fc.assert(
+  await fc.assert(
     fc.property(history, (entries) => {
       const expected = naive(entries)
       if (!expected) wrong++

@@ -3,7 +3,7 @@ import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, type KeyRange, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { commandOf, defaultStorageConfig, makeStorage } from "../../src/index.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../../src/mvcc/MvccReader.ts"
@@ -55,13 +55,13 @@ const makeStore = (versions: ReadonlyArray<readonly [key: string, ts: number, ty
 }
 
 describe("garbage", () => {
-  test("property: reads from the safe point on stay the same, and below it one version is left at most", () => {
+  test("property: reads from the safe point on stay the same, and below it one version is left at most", async () => {
     const version = fc.tuple(
       fc.constantFrom("a", "b", "c"),
       fc.integer({ min: 2, max: 40 }),
       fc.constantFrom<WriteType>("put", "put", "delete", "lock", "rollback")
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(version, { maxLength: 40, selector: ([key, ts]) => `${key}${ts}` }),
         fc.integer({ min: 1, max: 45 }),
@@ -72,7 +72,7 @@ describe("garbage", () => {
           const moments = Array.from({ length: 46 - safePoint }, (_, i) => safePoint + i)
           const seen = () => moments.flatMap((ts) => ["a", "b", "c"].map((key) => store.read(key, ts)))
           const before = seen()
-          for (const walk = walkAt(BigInt(safePoint)); !walk.over; ) {
+          for (const walk = walkAt(BigInt(safePoint)); !walk.over;) {
             store.write(walk.step(store.engine.latest, entries, max * 30).writes)
             // Also between two parts of the work.
             expect(seen()).toEqual(before)
@@ -101,7 +101,7 @@ describe("garbage", () => {
       { type: "put", cf: "write", key, value: encodeWrite({ type, startTs: 15n, hasOverlappedRollback: true }) }
     ])
     const outcomeAfterGc = (safePoint: bigint) => {
-      for (const walk = walkAt(safePoint); !walk.over; ) store.write(walk.step(store.engine.latest, 9, 999).writes)
+      for (const walk = walkAt(safePoint); !walk.over;) store.write(walk.step(store.engine.latest, 9, 999).writes)
       return new MvccReader(store.engine.latest).outcome(mvccKey(bytes("a")), 20n).type
     }
     expect([outcomeAfterGc(20n), outcomeAfterGc(21n)]).toEqual(["rolledBack", "unknown"])

@@ -1,7 +1,7 @@
 /** Random transactions, one after the other, compared with a list of versions for each key. */
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"
 
@@ -30,7 +30,7 @@ interface Version {
 
 test("reads at any timestamp return what a list of versions returns", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(txn, { minLength: 1, maxLength: 60 }),
       fc.dictionary(key, fc.constant("locked"), { noNullPrototype: true }),
       fc.array(scan, { minLength: 5, maxLength: 15 }),

@@ -4,7 +4,7 @@ import { WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../../src/mvcc/MvccReader.ts"
@@ -45,7 +45,7 @@ const viewOf = (versions) => {
 
 const readAll = (reader, keys, ts) => keys.map((key) => reader.newestChange(key, ts))
 
-test("pages give the versions that seeks give, for keys in any order, absent and repeated ones", () => {
+test("pages give the versions that seeks give, for keys in any order, absent and repeated ones", async () => {
   const type = fc.constantFrom("put", "put", "delete", "lock", "rollback")
   const types = fc.oneof(
     { weight: 20, arbitrary: fc.array(type, { maxLength: 3 }) },
@@ -62,7 +62,7 @@ test("pages give the versions that seeks give, for keys in any order, absent and
       expect(readAll(readerOfKeys(view, keys), keys, ts)).toEqual(readAll(new MvccReader(view), keys, ts))
     }
   )
-  fc.assert(property, { numRuns: 100 })
+  await fc.assert(property, { numRuns: 100 })
 })
 
 const costOf = (step) => {

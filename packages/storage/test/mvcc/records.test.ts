@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { appendTimestamp, hex, WireError } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodeLock, encodeLock, type LockRecord } from "../../src/mvcc/LockRecord.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
 import { decodeWrite, encodeWrite, rollbackRecord, type WriteRecord } from "../../src/mvcc/WriteRecord.ts"
@@ -35,7 +35,7 @@ test("the bytes are those of docs/formats.md", async () => {
   }
 })
 
-test("a lock is decoded as it was encoded", () => {
+test("a lock is decoded as it was encoded", async () => {
   const lock = fc.record<LockRecord>({
     type: fc.constantFrom("put", "delete", "lock", "pessimistic"),
     primary: key,
@@ -50,17 +50,17 @@ test("a lock is decoded as it was encoded", () => {
     hasConflict: fc.constant(true),
     generation: fc.option(fc.nat(), { nil: undefined })
   })
-  fc.assert(fc.property(lock, (one) => expect(decodeLock(encodeLock(one))).toEqual(one)))
+  await fc.assert(fc.property(lock, (one) => expect(decodeLock(encodeLock(one))).toEqual(one)))
 })
 
-test("a write record is decoded as it was encoded", () => {
+test("a write record is decoded as it was encoded", async () => {
   const write = fc.record<WriteRecord>({
     type: fc.constantFrom("put", "delete", "lock", "rollback"),
     startTs: ts,
     shortValue,
     hasOverlappedRollback: fc.boolean()
   })
-  fc.assert(fc.property(write, (one) => expect(decodeWrite(encodeWrite(one))).toEqual(one)))
+  await fc.assert(fc.property(write, (one) => expect(decodeWrite(encodeWrite(one))).toEqual(one)))
 })
 
 test("other bytes are a WireError, not a record", () => {

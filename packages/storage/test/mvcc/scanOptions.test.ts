@@ -1,7 +1,7 @@
 /** Every combination of a scan's options gives the answer of a plain model, among locks and keys with many versions. */
 import { expect, test } from "bun:test"
 import { EMPTY, kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { KeyCount } from "../../src/mvcc/KeyCount.ts"
 import { LockCursor } from "../../src/mvcc/LockCursor.ts"
 import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
@@ -88,7 +88,7 @@ const walk = (on: MvccRegion, read: MvccRead, options: ScanOptions, summary: Blo
 
 const isShown = (key: Uint8Array): boolean => key.at(-1)! % 2 === 0
 
-test("scans and counts agree with the model, with and without summary blocks", () => {
+test("scans and counts agree with the model, with and without summary blocks", async () => {
   const property = fc.property(
     fc.array(keyStates, { maxLength: 10 }),
     fc.array(scans, { minLength: 12 }),
@@ -117,7 +117,7 @@ test("scans and counts agree with the model, with and without summary blocks", (
       }
     }
   )
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })
 
 test.each([false, true])("a count names the next locks, except hidden and committed ones (reverse: %p)", (reverse) => {

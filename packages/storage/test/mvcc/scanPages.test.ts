@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import type { ColumnFamily, ReadView, ScanOptions } from "@reefkv/engine"
 import { RowCursor } from "@reefkv/engine/internal"
 import { appendTimestamp, compareBytes, EMPTY, encodeMemcomparable, keyInRange, pairBytes } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
 import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
 import { readOf } from "../../src/mvcc/read.ts"
@@ -76,8 +76,8 @@ const scenario = fc.record({
   entries: fc.constantFrom(1, 7, 512, 512)
 })
 
-test("a page has the pairs of a plain model, and takes exactly their bytes from the budget", () => {
-  fc.assert(
+test("a page has the pairs of a plain model, and takes exactly their bytes from the budget", async () => {
+  await fc.assert(
     fc.property(scenario, ({ entries, firstTs, hasFilter, keyOnly, keys, limit, reverse, seenVersions }) => {
       const rows: Record<string, Array<Row>> = { default: [], lock: [], write: [] }
       const readTs = firstTs + 2n * BigInt(seenVersions) - 1n
@@ -129,9 +129,9 @@ test("a page has the pairs of a plain model, and takes exactly their bytes from 
   )
 })
 
-test("shortValueStart accepts the same records as decodeWrite", () => {
+test("shortValueStart accepts the same records as decodeWrite", async () => {
   const letters = fc.constantFrom(0, 1, 2, 0x80, 0xff, ...Buffer.from("vvR"))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(11), fc.array(letters, { maxLength: 6 }), (varintBytes, rest) => {
       const record = Uint8Array.of(0x50, ...new Array(varintBytes).fill(0x81), ...rest)
       const row = Object.assign(new RowCursor(), {

@@ -1,7 +1,7 @@
 /** KvScan with `countLimit`: the store counts what the scan would return. */
 import { expect, spyOn, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { countRowsMax, rowsPerLock } from "../../src/mvcc/KeyCount.ts"
 import { kvScan } from "../../src/txn/scan.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
@@ -32,7 +32,7 @@ const count = async (world: TxnWorld, ts: number, part: Partial<kvrpcpb.ScanRequ
 test("a count agrees with a scan at each timestamp, in both directions and with a limit", async () => {
   const keys = fc.uniqueArray(fc.nat(12).map(keyOf), { minLength: 1 })
   const step = fc.record({ keys, kind: fc.constantFrom("put", "put", "delete", "rollback") })
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: "max" }), fc.nat(13), async (steps, less) => {
+  const property = fc.property(fc.array(step, { maxLength: 40, size: "max" }), fc.nat(13), async (steps, less) => {
     const world = await makeTxnWorld({ scanSliceEntries: 7 })
     for (const [i, { keys, kind }] of steps.entries()) {
       if (kind === "rollback") await world.rollback(10 * i + 9, keys)

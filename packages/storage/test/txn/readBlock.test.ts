@@ -1,7 +1,7 @@
 /** Blocks of a backup: the state at a timestamp, what has changed since an earlier one, and regions without writes. */
 import { afterEach, expect, test } from "bun:test"
 import { backuppb, decodeItems, kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { rawDeleteRange, rawPut, readBlock } from "../../src/index.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
 import { bytes, makeWorld, putAll, text, type World } from "../support/world.ts"
@@ -163,7 +163,7 @@ test("for random histories, a backup with the changes since is equal to a later 
     at: fc.tuple(fc.nat(), fc.nat())
   })
   await fc.assert(
-    fc.asyncProperty(history, async ({ at, changes }) => {
+    fc.property(history, async ({ at, changes }) => {
       const world = await makeTxnWorld()
       const end = changes.length * 10 + 10
       const [from = 0n, to = 0n] = at

@@ -1,7 +1,7 @@
 /** Pessimistic locks that several transactions share. */
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { decodeStoredLock, encodeSharedLocks, sharersMax } from "../../src/mvcc/SharedLocks.ts"
 import { kvPessimisticRollback } from "../../src/txn/pessimisticRollback.ts"
 import { kvResolveLock } from "../../src/txn/resolveLock.ts"
@@ -110,7 +110,7 @@ test("a key that the largest number of transactions share accepts no further one
   await w.close()
 })
 
-test("shared locks are decoded as they were encoded", () => {
+test("shared locks are decoded as they were encoded", async () => {
   const lock = fc.record({
     type: fc.constantFrom("pessimistic", "lock" as const),
     primary: fc.uint8Array({ minLength: 1, maxLength: 20 }),
@@ -120,7 +120,7 @@ test("shared locks are decoded as they were encoded", () => {
     txnSize: fc.constant(0n),
     minCommitTs: fc.constant(0n)
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(lock, { maxLength: 5 }), fc.boolean(), (locks, isClosed) => {
       const shared = { type: "shared", locks, isClosed } as const
       expect(decodeStoredLock(encodeSharedLocks(shared))).toEqual(shared)

@@ -1,6 +1,6 @@
 /** Random bytes decode to a value or throw WireError. A decoded value is equal after encoding and decoding it again. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { WireError } from "../../src/codec/WireError.ts"
 import { codecs } from "../../src/generated/registry.ts"
@@ -45,24 +45,24 @@ const fieldLike = fc
   )
   .map((fields) => Uint8Array.from(fields.flatMap(([number, wire, body]) => [((number << 3) | wire) & 0x7f, ...body])))
 
-test("random bytes", () => {
-  fc.assert(fc.property(anyCodec, fc.oneof(fc.uint8Array({ maxLength: 64 }), fieldLike), checkTotal), {
+test("random bytes", async () => {
+  await fc.assert(fc.property(anyCodec, fc.oneof(fc.uint8Array({ maxLength: 64 }), fieldLike), checkTotal), {
     numRuns: 6000
   })
 })
 
-test("valid messages, truncated at every length", () => {
+test("valid messages, truncated at every length", async () => {
   for (const codec of all) {
     const type = types.get(codec.name)
     if (type === undefined) throw new Error(codec.name)
-    const [message] = fc.sample(arbitraryOf(type), { numRuns: 1 })
+    const [message] = await fc.sample(arbitraryOf(type), { numRuns: 1 })
     const bytes = encode(codec, message as { [property: string]: unknown })
     const step = Math.max(1, Math.floor(bytes.length / 40))
     for (let length = 0; length < bytes.length; length += step) checkTotal(codec, bytes.subarray(0, length))
   }
 })
 
-test("valid messages with bytes changed", () => {
+test("valid messages with bytes changed", async () => {
   const mutated = anyCodec.chain((codec) => {
     const type = types.get(codec.name)
     if (type === undefined) throw new Error(codec.name)
@@ -72,7 +72,7 @@ test("valid messages with bytes changed", () => {
       fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 })
     )
   })
-  fc.assert(
+  await fc.assert(
     fc.property(mutated, ([codec, message, changes]) => {
       const bytes = encode(codec, message)
       if (bytes.length === 0) return

@@ -1,6 +1,6 @@
 /** Compares every message with protobufjs: both write the same bytes and read the same values. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { codecs } from "../../src/generated/registry.ts"
 import { arbitraryOf, decodeByTwin, encodeByTwin, hasMaps, normalOfOurs, types } from "../twin.ts"
@@ -18,8 +18,8 @@ describe("round trip", () => {
 
     const ordered = !hasMaps(type)
 
-    test(codec.name, () => {
-      fc.assert(
+    test(codec.name, async () => {
+      await fc.assert(
         fc.property(arbitraryOf(type), (message) => {
           const bytes = encode(codec, message)
           const normal = normalOfOurs(type, message)

@@ -1,6 +1,6 @@
 /** The forms of keys: known examples, order, and rejection of invalid bytes. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   type ApiVersion,
   appendTimestamp,
@@ -74,8 +74,8 @@ describe("memcomparable", () => {
     })
   }
 
-  test("encoded keys have the order of the originals", () => {
-    fc.assert(
+  test("encoded keys have the order of the originals", async () => {
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         expect(sign(compareBytes(encodeMemcomparable(a), encodeMemcomparable(b)))).toBe(sign(compareBytes(a, b)))
       }),
@@ -83,8 +83,8 @@ describe("memcomparable", () => {
     )
   })
 
-  test("round trip, length, and no encoded key is a prefix of another", () => {
-    fc.assert(
+  test("round trip, length, and no encoded key is a prefix of another", async () => {
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         const encoded = encodeMemcomparable(a)
         expect(encoded.length).toBe(memcomparableLength(a.length))
@@ -99,13 +99,13 @@ describe("memcomparable", () => {
     )
   })
 
-  test("random bytes decode or throw WireError, and what decodes encodes to the same bytes", () => {
+  test("random bytes decode or throw WireError, and what decodes encodes to the same bytes", async () => {
     const groupLike = fc
       .array(fc.tuple(fc.uint8Array({ minLength: 8, maxLength: 8 }), fc.constantFrom(0xff, 0xfe, 0xf7, 0xf6)), {
         maxLength: 3
       })
       .map((groups) => Uint8Array.from(groups.flatMap(([group, marker]) => [...group, marker])))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 30 }), groupLike), (input) => {
         try {
           expect(encodeMemcomparable(decodeMemcomparable(input))).toEqual(input)
@@ -138,8 +138,8 @@ describe("timestamps", () => {
     expect(hex(appendTimestamp(text("k"), 2n ** 64n - 1n))).toBe("6B0000000000000000")
   })
 
-  test("versions of a key sort newest first, and keys do not mix", () => {
-    fc.assert(
+  test("versions of a key sort newest first, and keys do not mix", async () => {
+    await fc.assert(
       fc.property(key, timestamp, key, timestamp, (a, aTs, b, bTs) => {
         const [x, y] = [encodeVersionedKey(a, aTs), encodeVersionedKey(b, bTs)]
         const byKey = sign(compareBytes(a, b))
@@ -162,8 +162,8 @@ describe("timestamps", () => {
 })
 
 describe("byte strings", () => {
-  test("order and ends", () => {
-    fc.assert(
+  test("order and ends", async () => {
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         const naive = [...a].map((byte) => String.fromCharCode(byte)).join("")
         const other = [...b].map((byte) => String.fromCharCode(byte)).join("")
@@ -192,9 +192,9 @@ describe("byte strings", () => {
     expect([...prefix]).toEqual([1, 2])
   })
 
-  test("ranges overlap if they have a key in common", () => {
+  test("ranges overlap if they have a key in common", async () => {
     const digit = fc.constantFrom(...["", "a", "b", "c", "d"].map(text))
-    fc.assert(
+    await fc.assert(
       fc.property(digit, digit, digit, digit, (aStart, aEnd, bStart, bEnd) => {
         const valid = (start: Uint8Array, end: Uint8Array): boolean => end.length === 0 || compareBytes(start, end) < 0
         fc.pre(valid(aStart, aEnd) && valid(bStart, bEnd))
@@ -210,13 +210,13 @@ describe("byte strings", () => {
     expect(sign(compareEnds(text("a"), text("b")))).toBe(-1)
   })
 
-  test("printable text and back", () => {
+  test("printable text and back", async () => {
     expect(printable(bytes(0x61, 0, 0xff, 0x0a, 0x22, 0x5c, 0x27, 0x7f))).toBe("a\\000\\377\\n\\\"\\\\\\'\\177")
     expect(hex(bytes(0, 0xab, 0xff))).toBe("00ABFF")
     expect(parsePrintable("a\\x00\\377é")).toEqual(bytes(0x61, 0, 0xff, 0xc3, 0xa9))
     expect(() => parsePrintable("a\\q")).toThrow(WireError)
     expect(() => parsePrintable("a\\")).toThrow(WireError)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), (value) => {
         expect(parsePrintable(printable(value))).toEqual(value)
       }),
@@ -300,8 +300,8 @@ describe("raw values", () => {
     expect(hex(encodeRawValue("V2", text("v"), 258))).toBe("76000000000000010201")
   })
 
-  test("round trip", () => {
-    fc.assert(
+  test("round trip", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom<ApiVersion>("V1", "V1TTL", "V2"), key, fc.maxSafeNat(), (api, value, expiry) => {
         const expirySeconds = api === "V1" ? 0 : expiry
         expect(decodeRawValue(api, encodeRawValue(api, value, expirySeconds))).toEqual({ value, expirySeconds })
@@ -333,7 +333,7 @@ describe("raw values", () => {
 describe("keys as people write them", () => {
   const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-  test("text stays text, other bytes are escaped, and both can be written", () => {
+  test("text stays text, other bytes are escaped, and both can be written", async () => {
     for (const [key, text] of [
       [bytes("city/Zürich"), "city/Zürich"],
       [bytes("a\\b"), "a\\\\b"],
@@ -344,7 +344,7 @@ describe("keys as people write them", () => {
     ] as const) {
       expect(keyText(key)).toBe(text)
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 24 }), (key) => equalBytes(parseKeyText(keyText(key)), key)),
       options
     )

@@ -1,6 +1,6 @@
 /** An encoded list of pairs is the same on the wire, and for its readers, as an array of pairs. */
 import { expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   concatBytes,
   decode,
@@ -46,8 +46,8 @@ const pairs = fc.array(
   { maxLength: 8 }
 )
 
-test("a written page has the bytes of the encoded array, and reads as that array", () => {
-  fc.assert(
+test("a written page has the bytes of the encoded array, and reads as that array", async () => {
+  await fc.assert(
     fc.property(pairs, fc.nat(7), (all, stepAt) => {
       const writer = new PairWriter(PairsField.scan)
       for (const [i, pair] of all.entries()) {
@@ -80,12 +80,12 @@ test("a written page has the bytes of the encoded array, and reads as that array
   )
 })
 
-test("a damaged page fails to decode exactly when a list of objects does", () => {
+test("a damaged page fails to decode exactly when a list of objects does", async () => {
   const sent = encode(
     ScanResponse,
     ScanResponse.create({ pairs: [pairOf(1, 2), KvPair.create({ commitTs: 300n }), pairOf(3, 4)] })
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(sent.length - 1), fc.nat(255), (at, byte) => {
       const damaged = sent.with(at, byte)
       // The two messages have the same fields.
@@ -131,8 +131,8 @@ test("a page removes the keyspace's prefix, and its copies share no memory with 
     expect(() => PairPage.ofReply(reply, prefix)).toThrow("outside the client's keyspace")
 })
 
-test("decodedLength accepts the same keys as decodeMemcomparable", () => {
-  fc.assert(
+test("decodedLength accepts the same keys as decodeMemcomparable", async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 17 }),
       fc.nat(30),

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { decode, encode, raft_serverpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import {
   ChunkBuilder,
   decodeChunk,
@@ -24,8 +24,8 @@ const chunkOf = (entries: ReadonlyArray<readonly [number, Uint8Array, Uint8Array
 }
 
 describe("chunks", () => {
-  test("read back as they were", () => {
-    fc.assert(
+  test("read back as they were", async () => {
+    await fc.assert(
       fc.property(someEntries, fc.nat({ max: 0xffffffff }), (entries, seq) => {
         const chunk = decodeChunk(chunkOf(entries, seq))
         if (chunk.kind !== "data") throw new Error("not data")
@@ -38,8 +38,8 @@ describe("chunks", () => {
     )
   })
 
-  test("a chunk that was cut, grew, or had one byte changed is refused", () => {
-    fc.assert(
+  test("a chunk that was cut, grew, or had one byte changed is refused", async () => {
+    await fc.assert(
       fc.property(someEntries, fc.nat(), fc.integer({ min: 1, max: 255 }), (entries, where, flip) => {
         const whole = chunkOf(entries)
         const cut = whole.slice(0, where % whole.length)

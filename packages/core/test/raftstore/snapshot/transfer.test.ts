@@ -4,7 +4,7 @@ import { type EngineService, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { metapb, type raft_serverpb } from "@reefkv/wire"
 import { Effect, Fiber, type Scope, Stream } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MessageType, makeMessage } from "../../../src/raft/index.ts"
 import { toRaftMessage } from "../../../src/raftstore/codec/messageCodec.ts"
 import { putLineage, readLineage } from "../../../src/raftstore/disk/lineage.ts"
@@ -312,7 +312,7 @@ describe("crashes", () => {
 describe("clearRange", () => {
   test("deletes the range in every data family and nothing beside it", () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(fc.string({ unit: fc.constantFrom("a", "b", "c"), minLength: 1, maxLength: 3 })),
         fc.constantFrom("", "a", "ab", "b"),
         fc.constantFrom("", "b", "bb", "c"),

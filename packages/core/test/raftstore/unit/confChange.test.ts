@@ -1,7 +1,7 @@
 /** The membership after a change, the same on every replica. */
 import { describe, expect, test } from "bun:test"
 import { epochOf, eraftpb, formatPeer, metapb, raft_cmdpb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { isJoint } from "../../../src/raftstore/codec/confState.ts"
 import { nextRegion } from "../../../src/raftstore/command/confChange.ts"
 
@@ -83,13 +83,13 @@ describe("joint changes", () => {
   })
 })
 
-test("any sequence of changes keeps stores and ids unique, conf_ver rising and a voter", () => {
+test("any sequence of changes keeps stores and ids unique, conf_ver rising and a voter", async () => {
   const one = fc.record({
     changeType: fc.constantFrom<eraftpb.ConfChangeType>(AddNode, RemoveNode, AddLearnerNode),
     id: fc.integer({ min: 1, max: 8 }),
     storeId: fc.integer({ min: 1, max: 5 })
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(one, { maxLength: 3 }), { maxLength: 20 }), (steps) => {
       let now = three
       for (const step of steps) {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { type Entry, EntryKind } from "../../../src/raft/index.ts"
 import { type ApplyState, initialApplyState, nothingApplied } from "../../../src/raftstore/disk/records.ts"
 import {
@@ -139,7 +139,7 @@ describe("PeerStorage", () => {
     expect(f.storage.snapshot(41, 1)).toBe("temporarilyUnavailable")
   })
 
-  test("property: bounds, terms and ranges are those of a plain list", () => {
+  test("property: bounds, terms and ranges are those of a plain list", async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant("append" as const), back: fc.nat(4), count: fc.integer({ min: 1, max: 5 }) }),
       fc.record({ type: fc.constant("truncate" as const), share: fc.nat(100) }),
@@ -147,7 +147,7 @@ describe("PeerStorage", () => {
       fc.record({ type: fc.constant("reopen" as const) }),
       fc.record({ type: fc.constant("large" as const), count: fc.integer({ min: 1, max: 4 }) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(100), fc.nat(100), (steps, a, b) => {
         const f = new Fixture()
         let list: Array<Entry> = [entry(5, 5)]

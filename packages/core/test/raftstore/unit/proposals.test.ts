@@ -1,6 +1,6 @@
 /** The queue of proposals: each caller is answered exactly once, whatever happens to its entry. */
 import { describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import type { RegionError } from "../../../src/raftstore/contract/RegionError.ts"
 import type { WriteDone } from "../../../src/raftstore/contract/Router.ts"
 import { AnswerBox, type PendingWrite, ProposalQueue } from "../../../src/raftstore/state/proposals.ts"
@@ -136,7 +136,7 @@ describe("the queue of proposals", () => {
     expect(() => f.push(7, 1)).toThrow("after 6@2")
   })
 
-  test("once index i is applied, no proposal with an index ≤ i is left, and each caller has one answer at most", () => {
+  test("once index i is applied, no proposal with an index ≤ i is left, and each caller has one answer at most", async () => {
     const step = fc.oneof(
       fc.record({ type: fc.constant("propose" as const), count: fc.integer({ min: 1, max: 4 }) }),
       fc.record({ type: fc.constant("apply" as const), count: fc.integer({ min: 1, max: 5 }), own: fc.boolean() }),
@@ -144,7 +144,7 @@ describe("the queue of proposals", () => {
       fc.record({ type: fc.constant("time" as const), ms: fc.integer({ min: 1, max: 400 }) }),
       fc.record({ type: fc.constant("snapshot" as const), ahead: fc.integer({ min: 1, max: 6 }) })
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const f = new Fixture()
         let term = 1

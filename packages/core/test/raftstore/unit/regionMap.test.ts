@@ -1,7 +1,7 @@
 /** A key is found in its region, and ranges never overlap. */
 import { describe, expect, test } from "bun:test"
 import { compareBytes, metapb } from "@reefkv/wire"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { RegionMap } from "../../../src/raftstore/state/regionMap.ts"
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -72,9 +72,9 @@ describe("the map of regions", () => {
     }).toThrow("readonly property")
   })
 
-  test("property: the same as a plain list after any splits, removals and returns", () => {
+  test("property: the same as a plain list after any splits, removals and returns", async () => {
     const key = fc.stringMatching(/^[a-f]{1,3}$/)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.boolean()), { maxLength: 40 }), key, key, (steps, probe, probeEnd) => {
         const m = new RegionMap()
         let list = [region(1, "", "")]

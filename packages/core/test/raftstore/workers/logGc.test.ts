@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { chooseCompactIndex, compactLogs, type LogGcState } from "../../../src/raftstore/workers/logGc.ts"
 import { runTest } from "../support/run.ts"
 import { bytes } from "../support/values.ts"
@@ -40,9 +40,9 @@ describe("how far to compact", () => {
     expect(choose({ ...slow, appliedIndex: 150 })).toBe(90)
     expect(choose({ ...slow, appliedIndex: 205 })).toBe(204)
   })
-  test("always at or above the first index, and below the applied index", () => {
+  test("always at or above the first index, and below the applied index", async () => {
     const index = fc.nat({ max: 400 })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           firstIndex: index,

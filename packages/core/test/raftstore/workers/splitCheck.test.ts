@@ -4,7 +4,7 @@ import { type MemoryEngineHandle, makeMemoryEngine } from "@reefkv/engine-memory
 import { appendTimestamp, compareBytes, encodeMemcomparable, keyInRange } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { MergedScan } from "../../../src/raftstore/workers/MergedScan.ts"
 import {
   type SplitCheckLimits,
@@ -230,7 +230,7 @@ const someEntry = (mode: "raw" | "txn"): fc.Arbitrary<Data[number]> =>
 for (const mode of ["raw", "txn"] as const) {
   test(`${mode}: split keys lie strictly inside, ascend, keep user keys whole, and pieces are near the size`, () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(someEntry(mode), { minLength: 1, maxLength: 120 }),
         fc.integer({ min: 1, max: 9 }),
         async (data, scanSliceEntries) => {

@@ -1,7 +1,7 @@
 /** Indexes on nested fields and on the elements of arrays, and `getBy`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { entriesPerRowMax, indexOf, tuplesWith } from "@reefkv/format/internal"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { z } from "zod"
 import {
   type Collection,
@@ -120,7 +120,7 @@ test("searches agree with a plain model, before and after the indexes are filled
   )
   const address = fc.option(fc.record({ city: fc.option(letter) }, { requiredKeys: [] }))
   const order = fc.record({ user: fc.constantFrom("ada", "bob"), address, tags }, { requiredKeys: [] })
-  const writes = fc.sample(fc.tuple(fc.nat(24), fc.option(order)), { numRuns: 120 })
+  const writes = await fc.sample(fc.tuple(fc.nat(24), fc.option(order)), { numRuns: 120 })
   const model = new Map<number, Order>()
   const write = async (table, some: typeof writes) => {
     for (const [id, next] of some) {

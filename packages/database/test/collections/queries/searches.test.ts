@@ -1,6 +1,6 @@
 /** Indexes on dates and on several fields, with ranges, reverse, limits and cursors. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
@@ -96,7 +96,7 @@ test("indexes that are added get the rows from before, and a cursor outlasts the
 
 test("after random writes an index has the rows in the order of its fields", async () => {
   const post = fc.record({ user: fc.constantFrom("", "a", "ab"), at: fc.integer({ min: -2, max: 2 }).map(day) })
-  const writes = fc.sample(fc.tuple(fc.nat(20), fc.option(post)), { numRuns: 80 })
+  const writes = await fc.sample(fc.tuple(fc.nat(20), fc.option(post)), { numRuns: 80 })
   const table = db.in(collection("posts", { key, value, index: [["user", "at"]] }))
   for (const [id, next] of writes) await (next === null ? table.delete(id) : table.put([id], next))
   const sorted = (await table.list().toArray()).toSorted(

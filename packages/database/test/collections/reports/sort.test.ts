@@ -1,7 +1,7 @@
 /** The option `sort`. The judge compares its answers with SQLite's. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { packKey } from "@reefkv/format"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { collection, type Database, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { cursorOf } from "../../../src/collections/keys/cursors.ts"
@@ -49,7 +49,7 @@ describe("order", () => {
     )
     const mixed = db.in(collection("mixed", { key: [BigInt], value: unchecked(), index: [{ on: "v", nulls: true }] }))
     await fc.assert(
-      fc.asyncProperty(fc.array(values, { minLength: 12, maxLength: 12 }), async (all) => {
+      fc.property(fc.array(values, { minLength: 12, maxLength: 12 }), async (all) => {
         await mixed.putMany(all.map((v, i) => [BigInt(i), { v }]))
         const expected = await mixed.listBy("v").keys()
         expect(await paged((cursor) => mixed.list({ sort: ["v"], limit: 1, cursor }))).toEqual(expected)

@@ -1,6 +1,6 @@
 /** `sum`, `groupBy`, `join` and `migration`. The judge compares their answers with SQLite's. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
 import { collection, type Database, migration, unchecked } from "../../../../reefkv/src/index.ts"
@@ -86,7 +86,7 @@ test("fields that are decoded alone have the values of an iteration", async () =
     minLength: 6
   })
   await fc.assert(
-    fc.asyncProperty(written, fc.boolean(), async (all, filters) => {
+    fc.property(written, fc.boolean(), async (all, filters) => {
       const name = `run ${run++}`
       const tableOf = (value, migrations) => db.in(collection(name, { key: [Number], value, migrations }))
       for (const migrations of [[], [negate]]) {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { type } from "arktype"
 import { Schema, SchemaGetter } from "effect"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
 import { CollectionError, collection, unchecked } from "../../../../reefkv/src/index.ts"
@@ -103,7 +103,7 @@ const step = fc.record({
   }),
   before: fc.constantFrom("get", "list", "restart", "other process")
 })
-const programs = fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { numRuns: 4 })
+const programs = await fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { numRuns: 4 })
 
 /** The outcome of each step, and all rows after it. */
 const historyOf = async (start: () => Process, program: (typeof programs)[number], isDisturbed: boolean) => {

@@ -17,7 +17,7 @@ import { own } from "../../contract/Bytes.ts"
 import type { KeyItem, Range } from "../../contract/keys.ts"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { type PageOptions, pageLimitOf } from "../../scan/pages.ts"
-import { plainRead } from "../requests/commands.ts"
+import { plainRead, type TxnReply } from "../requests/commands.ts"
 import { firstKeyOf, type LookedUp, type Lookup, lookedUpIn, lookupCommand } from "./Lookup.ts"
 import type { ReadPage } from "./pagedScan.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
@@ -97,7 +97,7 @@ export const sendFirstRead = <A>(
   const { codec, pd, runner } = routing
   const command = { ...lookupCommand(codec, read, withoutTimestamp, pageLimitOf(routing)), extension }
   ts.beginFirstRead()
-  const cancel = runner.sendCancellable(command, (runner.nowMs() + deadlineMs) / 2, {
+  const cancel = runner.sendCancellable<TxnReply<"read">>(command, (runner.nowMs() + deadlineMs) / 2, {
     onReply: ({ value }, region) => {
       ts.setFrom(value)
       pd.onStoreTimestamp?.()

@@ -14,7 +14,7 @@ const loaders: Readonly<Record<string, (reefkv) => Promise<Library>>> = {
   valibot: async () => (await import("./valibot.ts")).valibot,
   arktype: async () => (await import("./arktype.ts")).arktype,
   effect: async () => (await import("./effect.ts")).effect4(await import("effect")),
-  effect42: async () => (await import("./effect.ts")).effect4(await import("effect42")),
+  effect41: async () => (await import("./effect.ts")).effect4(await import("effect41")),
   effect3: async () => (await import("./effect.ts")).effect3(await import("effect3")),
   /** A library whose internals ReefKV does not know. */
   other: async () => {
