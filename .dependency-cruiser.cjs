@@ -257,7 +257,7 @@ module.exports = {
     doNotFollow: { path: "node_modules" },
     // Tests may look at anything of their own package.
     exclude: { path: ["(^|/)node_modules/(?!@reefkv/)", "^(packages|apps)/[^/]+/test/"] },
-    // Its own parser cannot read `import type`. The check runs on Bun, because it needs a newer Node than a machine may have.
+    // Its own parser cannot read `import type`.
     parser: "swc",
     enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "bun", "default"], extensions: [".ts", ".js"] }
   }

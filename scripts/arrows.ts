@@ -15,4 +15,5 @@ console.log((await format(output, { outputType: "err" })).output)
 const written = output.modules.filter(({ source }) => !source.startsWith("packages/wire/src/generated/"))
 const cycles = cyclesOf(new Map(written.map((one) => [one.source, one.dependencies.map(({ resolved }) => resolved)])))
 for (const cycle of cycles) console.log(`  error no-cycles: ${cycle.join(" →\n    ")}`)
-process.exitCode = output.summary.error + cycles.length === 0 ? 0 : 1
+// dependency-cruiser starts a process of TypeScript and never closes it, which would keep Bun running.
+process.exit(output.summary.error + cycles.length === 0 ? 0 : 1)

@@ -63,7 +63,7 @@ const lessCompilation = {
 /**
  * Most processes of a test cluster end after a few seconds of CPU time, of which the compiler would take a quarter. So it
  * waits until a function has run six times as often as usual. Bun's GC timer would take another eighth, because it
- * collects in each process that serves a few requests a second. seed.ts replaces the wake-ups of that timer.
+ * collects in each process that serves a few requests a second.
  */
 export const clusterRuntime = {
   ...withoutThreads,
