@@ -45,13 +45,13 @@ const seededImports = (text: string, exported: ReadonlySet<string>): ReadonlyArr
  */
 const seededExports = (supports: ReadonlyArray<string>): ReadonlySet<string> => {
   const exported = new Set<string>()
-  for (let known = -1; known < exported.size; ) {
+  for (let known = -1; known < exported.size;) {
     known = exported.size
     for (const text of supports) {
       const seeded = new Set(seededImports(text, exported))
       if (seeded.size === 0 && !drawsCases.test(text)) continue
       const declarations = `\n${text}`.split(/\n(?=(?:export )?(?:const|let|class|(?:async )?function\*?) \w)/).slice(1)
-      for (let local = -1; local < seeded.size; ) {
+      for (let local = -1; local < seeded.size;) {
         local = seeded.size
         for (const code of declarations) {
           if (!drawsCases.test(code) && !code.match(/\w+/g)!.some((word) => seeded.has(word))) continue

@@ -96,7 +96,7 @@ const encode = (change: EngineChange): Buffer => {
 }
 
 function* decode(log: Buffer): Generator<EngineChange> {
-  for (let at = 0; at < log.length; ) {
+  for (let at = 0; at < log.length;) {
     const type = types[log.readUInt8(at)]!
     const middle = at + changeHeadBytes + log.readUInt32LE(at + 1)
     const end = middle + log.readUInt32LE(at + 5)
@@ -113,8 +113,7 @@ const headerOf = (length: number, digest: Buffer): Buffer => {
 }
 
 const writeAt = (file: number, bytes: Buffer, position: number): void => {
-  for (let done = 0; done < bytes.length; )
-    done += fs.writeSync(file, bytes, done, bytes.length - done, position + done)
+  for (let done = 0; done < bytes.length;) done += fs.writeSync(file, bytes, done, bytes.length - done, position + done)
 }
 
 /** Replaces the file atomically by one with only the entries of the tree. Returns its changes. */

@@ -99,7 +99,7 @@ export const measureDeleted = async (subjectOptions: SubjectOptions, sizes: Dele
     const deletedMs = performance.now()
     const seconds = () => (performance.now() - deletedMs) / 1_000
     const after: Array<Moment> = []
-    for (let isDone = false; !isDone && seconds() < sizes.seconds; ) {
+    for (let isDone = false; !isDone && seconds() < sizes.seconds;) {
       const moment = await watch(momentMs, seconds)
       after.push(moment)
       isDone = moment.regions <= regionsLeftMax && moment.diskMb <= diskShareMax * before.diskMb

@@ -81,7 +81,7 @@ export class CommandStream {
         reader.tag()
         replies.push(reader.bytes())
         reader.leave(end)
-      } else if (tag === idsTag) for (const end = reader.enterPacked(); reader.pos < end; ) ids.push(reader.uint53())
+      } else if (tag === idsTag) for (const end = reader.enterPacked(); reader.pos < end;) ids.push(reader.uint53())
       else reader.unknown(tag, "tikvpb.BatchCommandsResponse", [])
     }
     for (let i = 0; i < ids.length; i++) {

@@ -45,7 +45,7 @@ export const smallNumber = (number: number, value: number): Uint8Array => Uint8A
 
 /** Calls `onField` for each field with a length. Fields that are numbers are passed over. */
 const eachField = (bytes: Uint8Array, onField: (number: number, content: Uint8Array) => void): void => {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const tag = readVarint(bytes, at)
     const next = readVarint(bytes, tag.end)
     const kind = tag.value % 8

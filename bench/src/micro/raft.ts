@@ -104,7 +104,7 @@ class Trio {
   }
   /** Delivers messages until no peer sends any. */
   settle(): void {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false
       for (const { node, storage } of this.members) {
         if (!node.hasReady()) continue

@@ -27,7 +27,7 @@ const idleShare = 0.05
 
 /** Waits until the process is idle, so that a row does not pay for the flushes that earlier writes have left to do. */
 export const settle = async (): Promise<void> => {
-  for (const endMs = performance.now() + settleMsMax; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + settleMsMax; performance.now() < endMs;) {
     const start = readClocks()
     await Bun.sleep(settleWindowMs)
     const end = readClocks()

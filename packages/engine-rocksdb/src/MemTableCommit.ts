@@ -94,7 +94,7 @@ export class MemTableCommit {
     if (attempt === undefined) return
     let tombstones: Tombstones | undefined
     try {
-      for (const end = this.staged + count; tombstones === undefined && this.staged <= end; ) {
+      for (const end = this.staged + count; tombstones === undefined && this.staged <= end;) {
         const step = attempt.steps.next()
         if (step.done === true) tombstones = step.value
         else this.staged += step.value

@@ -36,7 +36,7 @@ export const reclaimSpace = (step: Reclaim, isUrgent?: () => boolean): Effect.Ef
     const clock = yield* Clock.Clock
     const idleness = yield* Idleness
     const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
-    for (let pauseMs = firstPauseMs; ; ) {
+    for (let pauseMs = firstPauseMs; ;) {
       yield* pauseMs === idlePauseMs ? idleness.pause(pauseMs) : Effect.sleep(pauseMs)
       const startMs = nowMs()
       pauseMs = yield* Effect.matchEffect(step, {

@@ -56,7 +56,7 @@ export const verifyRows = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   let pauseMs = 0
   for (const cf of families) {
-    for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
       const startNanos = clock.monotonicTimeNanosUnsafe()
       const rest: KeyRange = { start, end: range.end }
       const verify = Effect.suspend(() => digests.verify(cf, rest))

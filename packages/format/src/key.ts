@@ -17,11 +17,7 @@ export type KeyPart = number | string | bigint | boolean | Uint8Array
 
 /** The type of a key part, written as its constructor: `[Number, String]`. */
 export type KeyPartType =
-  | NumberConstructor
-  | StringConstructor
-  | BigIntConstructor
-  | BooleanConstructor
-  | Uint8ArrayConstructor
+  NumberConstructor | StringConstructor | BigIntConstructor | BooleanConstructor | Uint8ArrayConstructor
 
 type PartOf<T extends KeyPartType> = T extends NumberConstructor
   ? number

@@ -10,8 +10,7 @@ export const LEARNT_MAX = 64
 
 export type MembersAnswer = Result.Result<pdpb.GetMembersResponse, GrpcError>
 export type Verdict =
-  | MemberReport
-  | { readonly type: "leader"; readonly address: string; readonly clusterId: ClusterId }
+  MemberReport | { readonly type: "leader"; readonly address: string; readonly clusterId: ClusterId }
 
 const addressesOf = (member: pdpb.Member | undefined): ReadonlyArray<string> =>
   (member?.clientUrls ?? []).map(addressOf).filter(isAddress)

@@ -125,7 +125,7 @@ const reportMismatch = Effect.fnUntraced(function* ({ engine, engines }: LocalMe
     return error === undefined ? [] : [damageNotice(error)]
   }
   yield* notices.add(current)
-  for (let logged: string | undefined; ; ) {
+  for (let logged: string | undefined; ;) {
     yield* Effect.sleep(helloIntervalMs)
     unreadableMs = engine.digests?.mismatches().some((one) => one.isUnreadable) ? unreadableMs + helloIntervalMs : 0
     const [notice] = current()

@@ -52,7 +52,7 @@ export const shareOf = (text: string | undefined): { readonly share: number; rea
 /** Sends a run to the parent process, which reads it in `runsOfJobs`. */
 export const tell = (ran: Ran): void => {
   const bytes = new TextEncoder().encode(`${JSON.stringify(ran)}\n`)
-  for (let at = 0; at < bytes.length; ) at += writeSync(1, bytes, at)
+  for (let at = 0; at < bytes.length;) at += writeSync(1, bytes, at)
 }
 
 /**

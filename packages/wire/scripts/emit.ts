@@ -249,7 +249,7 @@ class MessageEmitter {
     const fields = [...message.fieldsArray].sort((a, b) => b.id - a.id)
     if (fields.length === 0) return `export function write${name}(_m: ${name}, _w: Writer): void {}`
     const lines: string[] = []
-    for (let at = 0; at < fields.length; ) {
+    for (let at = 0; at < fields.length;) {
       const field = fields[at] as protobuf.Field
       const oneof = field.partOf
       const from = at++

@@ -69,7 +69,7 @@ export const filterPages = async (
   totalMin: number
 ): Promise<ReadonlyArray<Order>> => {
   const found: Array<Order> = []
-  for (let lastId: string | undefined = ""; lastId !== undefined; ) {
+  for (let lastId: string | undefined = ""; lastId !== undefined;) {
     const page: ReadonlyArray<OrderRow> = await pageAfter(lastId)
     found.push(...page.filter(({ total }) => total >= totalMin))
     lastId = page.at(-1)?.id

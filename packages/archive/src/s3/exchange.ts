@@ -77,7 +77,7 @@ export const exchange = Effect.fnUntraced(function* (
   const { body, headers, status } = yield* within(uploadMs, onSilence, Effect.raceAllFirst([send, ...repeats]))
   const reader = body?.getReader()
   const pieces: Array<Uint8Array> = []
-  for (let bytes = 0; reader !== undefined; ) {
+  for (let bytes = 0; reader !== undefined;) {
     const { done, value } = yield* within(
       0,
       onSilence,

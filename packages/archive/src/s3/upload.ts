@@ -127,7 +127,7 @@ const putInParts = Effect.fnUntraced(function* <E>(
   )
   const etags: Array<string> = []
   let spare: Uint8Array = Buffer.allocUnsafe(partBytes)
-  for (let part = first; part.length > 0; ) {
+  for (let part = first; part.length > 0;) {
     if (etags.length === partsMax) {
       return yield* bucket.failure("invalid", action, `an object can have at most ${partsMax * partBytes} bytes`)
     }

@@ -97,7 +97,7 @@ export const startMinio = async ({ port = freePort() }: { readonly port?: number
     })
     server = started
     let last: unknown
-    for (const endMs = performance.now() + startMsMax; started.exitCode === null && performance.now() < endMs; ) {
+    for (const endMs = performance.now() + startMsMax; started.exitCode === null && performance.now() < endMs;) {
       last = await request(`/${bucket}`, { method: "PUT", signal: AbortSignal.timeout(startMsMax) }).then(
         ({ status }) => status,
         String

@@ -17,7 +17,7 @@ export const checkRange = Effect.fnUntraced(function* (
   range: KeyRange,
   timestamp: bigint
 ): Effect.fn.Return<void, KvError> {
-  for (let rest: KeyRange | undefined = range; block !== undefined && rest !== undefined; ) {
+  for (let rest: KeyRange | undefined = range; block !== undefined && rest !== undefined;) {
     rest = (yield* block(rest, timestamp)).rest
   }
 })

@@ -96,7 +96,7 @@ export const expand = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Uint8Array, string> {
   const plain = new Uint8Array(plainBytes)
   let at = 0
-  for (let rest = frames; rest.length > 0; ) {
+  for (let rest = frames; rest.length > 0;) {
     if (at > 0) yield* Effect.yieldNow
     const frame: Frame | undefined = yield* Effect.fromResult(expandFrame(rest))
     if (frame === undefined) return yield* Effect.fail(cutText)

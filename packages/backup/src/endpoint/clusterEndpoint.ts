@@ -19,7 +19,7 @@ const regionsPerCall = 1_024
  */
 export const regionsOf = Effect.fnUntraced(function* (pd: PdClient) {
   const found: Array<{ readonly bounds: KeyRange; readonly keys: number }> = []
-  for (let start = EMPTY; ; ) {
+  for (let start = EMPTY; ;) {
     const page = yield* pd.scanRegions({ start, end: EMPTY }, regionsPerCall, yield* answerDeadline)
     for (const { region } of page) found.push({ bounds: { start: region.startKey, end: region.endKey }, keys: 0 })
     start = page.at(-1)?.region.endKey ?? EMPTY

@@ -19,7 +19,7 @@ export const otherKeyspaces = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<string>, BackupError | KvError> {
   const names: Array<string> = []
   if (own === undefined) return names
-  for (let startId = 0; ; ) {
+  for (let startId = 0; ;) {
     const request = keyspacepb.GetAllKeyspacesRequest.create({
       startKeyspace: { case: "startId", value: startId },
       limit: keyspacesPerCall

@@ -67,7 +67,7 @@ export const findLastNumber = Effect.fnUntraced(function* (archive: Archive, aft
   let found = after
   // Also look for merged objects beyond the last single object. The newest objects are never merged, but they can have
   // been lost, or a writer can have advanced far during the search.
-  for (let single = -1; single < found; ) {
+  for (let single = -1; single < found;) {
     single = yield* findLastSingle(archive, found)
     found = (yield* Stream.runCollect(listMerged(archive, single + 1))).at(-1)?.last ?? single
   }
@@ -82,7 +82,7 @@ export const findMissing = Effect.fnUntraced(function* (archive: Archive, first:
   let next = first
   // List the single objects before the merged objects. A merge creates its result before it deletes its sources, so in
   // this order an object cannot be missed by both lists.
-  for (let before = -1; before < next && next <= last; ) {
+  for (let before = -1; before < next && next <= last;) {
     yield* Stream.runForEachWhile(listNumbers(archive, next - 1), (number) =>
       Effect.sync(() => number === next && ++next <= last)
     )

@@ -16,7 +16,7 @@ import { readIfIntact } from "./skipDamage.ts"
 export const findCompleteUntil = Effect.fnUntraced(function* ({ archive, base, target, timeline }: Source) {
   const end = endOf(timeline, base)
   const last = timeline.last.number
-  for (let first = base.firstLog; target < end && first <= last; ) {
+  for (let first = base.firstLog; target < end && first <= last;) {
     const missing: number = yield* withArchiveRetries(findMissing(archive, first, last))
     if (missing > last) break
     first = missing + 1

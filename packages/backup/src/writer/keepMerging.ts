@@ -62,7 +62,7 @@ export const keepMerging = Effect.fnUntraced(function* ({ archive, state }: Writ
   })
   yield* state.waitUntil(isDue, Number.POSITIVE_INFINITY)
   next = yield* state.retrying("merge", resume, isFinal)
-  for (const memory: MergeMemory = {}; ; ) {
+  for (const memory: MergeMemory = {}; ;) {
     state.wake()
     yield* state.waitUntil(isDue, Number.POSITIVE_INFINITY)
     const block = nextBlock()

@@ -112,7 +112,7 @@ describe("open", () => {
     const late = kv.transaction(
       (txn) => {
         txn.put("late", "1")
-        for (const endMs = performance.now() + 3; performance.now() < endMs; );
+        for (const endMs = performance.now() + 3; performance.now() < endMs;);
       },
       { timeoutMs: 1 }
     )

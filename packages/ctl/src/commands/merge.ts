@@ -12,7 +12,7 @@ const looksWithoutOperator = 100
 /** Waits until the merge succeeds or fails. The loop ends because the operator has a timeout. */
 const awaitMerged = Effect.fnUntraced(function* (source: number) {
   const api = yield* pdApi
-  for (let looks = 0; looks < looksWithoutOperator; ) {
+  for (let looks = 0; looks < looksWithoutOperator;) {
     const operator = yield* api.operatorOf(source)
     if (operator?.status === "SUCCESS" || (operator === undefined && !(yield* api.hasRegion(source)))) return
     if (operator === undefined) looks++

@@ -24,7 +24,7 @@ type Transact = ByteStore["transaction"]
 const pairsPerPage = 256
 
 async function* pagesOf(transaction: Transact, prefix: Uint8Array) {
-  for (let range = tuplesWith(prefix); ; ) {
+  for (let range = tuplesWith(prefix); ;) {
     const pairs = await transaction((txn) => txn.scan({ ...range, limit: pairsPerPage }).toArray())
     const last = pairs.at(-1)
     if (last === undefined) return

@@ -46,7 +46,7 @@ export class SerialIds {
     const { field, generated } = this
     if (field === undefined) return
     const id = Number(key?.[0] ?? fieldOf(value, field))
-    for (let low = 0, high = generated.length; low < high && Number.isInteger(id); ) {
+    for (let low = 0, high = generated.length; low < high && Number.isInteger(id);) {
       const middle = (low + high) >>> 1
       const { first, last } = generated[middle]!
       if (id < first) high = middle

@@ -48,7 +48,7 @@ const pagesOf = async function* (
   const outline = outlineIn(definition)
   const hasDigests = hasConvertedPart(outline)
   const prefix = rowsOf(name)
-  for (let range: Range | undefined = tuplesWith(prefix); range !== undefined; ) {
+  for (let range: Range | undefined = tuplesWith(prefix); range !== undefined;) {
     const { rest, rows } = await readPage(snapshot, range, size)
     const clockOffsetMs = (await snapshot.leadMs?.()) ?? 0
     const page: Array<ExportedRow> = []

@@ -35,7 +35,7 @@ export const deleteCounters = async (
   }
   let count = 0
   try {
-    for (let rest: Range | undefined = tuplesWith(storedKey(prefix, "counter")); rest !== undefined; ) {
+    for (let rest: Range | undefined = tuplesWith(storedKey(prefix, "counter")); rest !== undefined;) {
       const range: Range = rest
       const deleted = await store.transaction((txn) => deletePage(txn, range))
       count += deleted.live

@@ -43,13 +43,7 @@ export const KvError: {
  * Nothing was written in any of these cases, unless the error has `rowsChanged`.
  */
 export type CollectionErrorReason =
-  | "invalid-key"
-  | "invalid-value"
-  | "exists"
-  | "taken"
-  | "missing-parent"
-  | "has-children"
-  | "other-shape"
+  "invalid-key" | "invalid-value" | "exists" | "taken" | "missing-parent" | "has-children" | "other-shape"
 
 export interface CollectionErrorDetails {
   readonly collection: string

@@ -85,7 +85,7 @@ export class DamagedMessages {
     const size = new PageSize(pageRows)
     const range = tuplesWith(join(rowsOf(this.messages.name), packKey(["waiting"])))
     for await (const page of snapshot.scan({ ...range, keysOnly: true }).pages()) {
-      for (const rest = page.map(([key]) => key); rest.length > 0; ) {
+      for (const rest = page.map(([key]) => key); rest.length > 0;) {
         if (stopped.aborted) return
         const keys = rest.splice(0, size.rows)
         const values = await valuesAt(snapshot, keys)

@@ -110,7 +110,7 @@ export class PromotionScanner {
     const byLane = new Map([...open].flatMap((request) => request.lanes.map((lane) => [lane, request] as const)))
     const toMs = Math.max(...[...open].map((request) => request.toMs))
     const size = new PageSize(promotionsMax)
-    for (let from: QueueKey | undefined = promotionAt(0); from !== undefined && open.size > 0; ) {
+    for (let from: QueueKey | undefined = promotionAt(0); from !== undefined && open.size > 0;) {
       const fromMs = Math.min(...[...open].map((request) => request.fromMs))
       const limit = size.rows
       const page = await due.promotions(from[1] < fromMs ? promotionAt(fromMs) : from, toMs + 1, limit)

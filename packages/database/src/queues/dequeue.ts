@@ -158,7 +158,7 @@ export class Dequeue {
 
   async choose(): Promise<void> {
     const { heads } = this
-    for (let lane = heads.next(0); lane < lanesEnd && !this.isFull; ) {
+    for (let lane = heads.next(0); lane < lanesEnd && !this.isFull;) {
       const first = firstLaneAt(lane)
       if (first > heads.unscanned) break
       await this.takeRoundRobin(first)
@@ -212,7 +212,7 @@ export class Dequeue {
   private async takeRoundRobin(first: number): Promise<void> {
     const lanes = this.lanesAt(first)
     const open: Array<Visit> = []
-    for (let inVain = 0; !this.isFull; ) {
+    for (let inVain = 0; !this.isFull;) {
       const missing = this.wish.count - this.chosen.length
       const width = Math.min(this.size.rows, Math.max(missing, inVain))
       const added: Array<Visit> = []

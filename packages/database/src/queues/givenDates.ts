@@ -65,7 +65,7 @@ export const followDates = async (
   // The cast is safe, because the rows in the scanned range hold dates; see `QueueRows`.
   const table: unknown = messages
   const dates = table as Collection<QueueKey, GivenDate, GivenDate, never>
-  for (let from: QueueKey | undefined = keyAt(1); from !== undefined && !signal.aborted; ) {
+  for (let from: QueueKey | undefined = keyAt(1); from !== undefined && !signal.aborted;) {
     const snapshot = host.snapshot()
     const nowMs = queueMsOf(await snapshot.timestamp())
     const to = keyAt(which === "all" ? Number.POSITIVE_INFINITY : nowMs)

@@ -38,7 +38,7 @@ type Item =
   | { readonly type: "entry"; readonly groupId: number; readonly entry: LogEntry }
 
 function* rowsOf({ latest }: EngineService, cf: ColumnFamily): Generator<Row> {
-  for (let start: Uint8Array = EMPTY; ; ) {
+  for (let start: Uint8Array = EMPTY; ;) {
     const rows: Array<Row> = []
     let bytes = 0
     latest.scan(cf, { start, end: EMPTY, limit: batchItems }, (key, value) => {
@@ -61,7 +61,7 @@ function* itemsOf({ engine, raftLog }: Contents): Generator<Item> {
     const log = raftLog.group(groupId)
     if (log === undefined) throw new Error(`the Raft log lists group ${groupId}, but does not have it`)
     yield { type: "group", groupId, log }
-    for (let next = log.truncated.index + 1; next <= log.lastIndex; ) {
+    for (let next = log.truncated.index + 1; next <= log.lastIndex;) {
       const entries = raftLog.entries(groupId, next, Math.min(next + batchItems, log.lastIndex + 1), batchBytes)
       if (entries.length === 0) throw new Error(`the Raft log of group ${groupId} lacks entry ${next}`)
       for (const entry of entries) yield { type: "entry", groupId, entry }
@@ -80,7 +80,7 @@ const batchesOf = (contents: Contents): Effect.Effect<ReadonlyArray<Item>, KvErr
   const items = itemsOf(contents)
   const read = () => {
     const batch: Array<Item> = []
-    for (let bytes = 0; bytes < batchBytes && batch.length < batchItems; ) {
+    for (let bytes = 0; bytes < batchBytes && batch.length < batchItems;) {
       const next = items.next()
       if (next.done === true) break
       batch.push(next.value)
@@ -195,7 +195,7 @@ const isSame = (a: Item, b: Item | undefined): boolean => {
 export const findDifference = Effect.fnUntraced(function* (one: Contents, other: Contents, onItems: OnItems) {
   const total = yield* estimateItems(one)
   const next = Effect.all([batchesOf(one), batchesOf(other)])
-  for (let done = 0; ; ) {
+  for (let done = 0; ;) {
     const [ours, theirs] = yield* next
     const item = ours.find((own, i) => !isSame(own, theirs[i])) ?? theirs[ours.length]
     if (item !== undefined) {

@@ -54,7 +54,7 @@ const copyRawKeys = Effect.fnUntraced(function* (directory: string, factory: Eng
   yield* Stream.runDrain(Stream.mapEffect(from.scan(), copy, { concurrency: copiesAtOnce, unordered: true }))
   // Verify the source before it is deleted. `readBlock` checks each block for lost writes, which also proves that the
   // scan above has read correct data.
-  for (let rest: KeyRange | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined; ) {
+  for (let rest: KeyRange | undefined = { start: EMPTY, end: EMPTY }; rest !== undefined;) {
     rest = (yield* from.readBlock(rest, undefined, copyTs)).rest
   }
   return true

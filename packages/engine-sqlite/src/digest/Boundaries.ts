@@ -37,7 +37,7 @@ const firstLongValue = Uint8Array.of("x".charCodeAt(0))
 export const boundaryFrom = ({ ends, keys }: Boundaries, cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
   const keyAt = (i: number): Uint8Array => keys.subarray(ends[i - 1] ?? 0, ends[i])
   let low = 0
-  for (let high = ends.length; low < high; ) {
+  for (let high = ends.length; low < high;) {
     const middle = (low + high) >>> 1
     if (compareBytes(keyAt(middle), key) < 0) low = middle + 1
     else high = middle

@@ -140,7 +140,7 @@ export class DigestTable<Texts extends TableStatements = DigestStatements> {
 
   /** The ranges that overlap `range`. The caller may change each range before taking the next. */
   *overlapping({ cf, end, start }: FamilyRange): Generator<RangeDigest> {
-    for (let key: Uint8Array | undefined = start; key !== undefined; ) {
+    for (let key: Uint8Array | undefined = start; key !== undefined;) {
       if (end !== undefined && compareBytes(key, end) >= 0) return
       const digest: RangeDigest = this.at(cf, key)
       yield digest

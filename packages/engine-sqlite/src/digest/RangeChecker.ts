@@ -62,7 +62,7 @@ export class RangeChecker {
       if (header === undefined) return { next: undefined, found }
       const cause = range.cf === "raft" ? this.table.headerMismatch(header) : undefined
       if (cause !== undefined) return { next: undefined, found: [findingOf(wholeFamily("raft"), cause)] }
-      for (let left = stepRanges; range.end === undefined || compareBytes(start, range.end) < 0; ) {
+      for (let left = stepRanges; range.end === undefined || compareBytes(start, range.end) < 0;) {
         if (left <= 0) return { next: new Uint8Array(start), found }
         let digest = this.table.at(range.cf, start)
         if (digest.rows === unknown) digest = { ...digest, start, end: lower(digest.end, range.end) }

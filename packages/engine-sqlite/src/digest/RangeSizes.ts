@@ -69,7 +69,7 @@ export class RangeSizes {
 
   /** Divides a range into pieces of the usual size, and computes their digests from the rows in the file. */
   *piecesOf({ cf, end, start }: FamilyRange): Generator<RangeDigest> {
-    for (let rest: FamilyRange = { cf, start, end }; ; ) {
+    for (let rest: FamilyRange = { cf, start, end }; ;) {
       const piece = this.firstPiece(rest)
       yield piece
       if (piece.end === end || piece.end === undefined) return
@@ -84,7 +84,7 @@ export class RangeSizes {
   firstPiece(range: FamilyRange): RangeDigest {
     const { cf, start } = range
     const limit = this.endInRegion(range)
-    for (let count = usualRows; ; ) {
+    for (let count = usualRows; ;) {
       const end = lower(this.table.keyAfter(cf, start, count), limit)
       const totals = this.table.measure({ cf, start, end })
       if (count === 1 || !isOversized(totals)) return { cf, start, end, ...totals }

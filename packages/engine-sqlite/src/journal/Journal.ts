@@ -215,7 +215,7 @@ export const readJournal = (path: string, pairId: string, last: number, needed =
   const firsts = files.flatMap(({ records }) => records[0]?.number ?? [])
   const durable = firsts.length === 2 ? Math.max(needed, Math.min(...firsts) - 1) : needed
   const memtables: Array<JournalMemTable> = []
-  for (let firstBatch = last + 1; ; ) {
+  for (let firstBatch = last + 1; ;) {
     const file = files.find(({ records }) => records[0]?.number === firstBatch)
     if (file === undefined && firstBatch <= durable) throw incompleteJournal(path, format, firstBatch)
     if (file === undefined) break

@@ -123,7 +123,7 @@ export class RecordFile {
   }
 
   private write(bytes: Uint8Array, at: number): void {
-    for (let done = 0; done < bytes.length; ) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done)
+    for (let done = 0; done < bytes.length;) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done)
   }
 
   /**
@@ -156,7 +156,7 @@ export class RecordFile {
   private bytes(from: number, to: number): Buffer {
     const { alignment, options } = this.options.format
     const bytes = Buffer.alloc(to - from)
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const count = readSync(this.fd, bytes, done, bytes.length - done, from + done)
       // The file may end after the last record, before the position of the next one.
       if (count === 0 && bytes.length - done < alignment) break

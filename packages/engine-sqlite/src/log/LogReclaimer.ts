@@ -110,7 +110,7 @@ export class LogReclaimer {
    * has changed nothing.
    */
   finish(ms: number): void {
-    for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(); );
+    for (const untilMs = performance.now() + ms; performance.now() < untilMs && this.stepFile(););
   }
 
   private stepJournal(): boolean {

@@ -360,7 +360,7 @@ class SqliteRaftLogState {
     const end = group!.cut(from, to, maxBytes)
     const found: Array<LogEntry> = []
     try {
-      for (let index = from; index < end; ) {
+      for (let index = from; index < end;) {
         const cached = group!.cached(index)
         if (cached !== undefined) {
           found.push(cached)

@@ -79,7 +79,7 @@ const readColumns = (bytes: Buffer, start: number, end: number): ReadonlyArray<C
 const withOverflow = (pages: Pages, local: Buffer, first: number, length: number): ReadonlyArray<Column> => {
   if (length > Math.min(pages.count * pageBytes, 2 ** 30)) return []
   const record = Buffer.alloc(length)
-  for (let at = local.copy(record), next = first; at < length && next !== 0; ) {
+  for (let at = local.copy(record), next = first; at < length && next !== 0;) {
     const page = pages.read(next)
     at += page.copy(record, at, 4)
     next = page.readUInt32BE(0)
@@ -129,7 +129,7 @@ export const readTreePage = (pages: Pages, number: number): TreePage => {
     filled += Math.max(4, end - start)
   }
   if (type < types.indexLeaf) page.children.push(bytes.readUInt32BE(head + 8))
-  for (let last = 0, free = bytes.readUInt16BE(head + 1); free > last && free <= pageBytes - 4; ) {
+  for (let last = 0, free = bytes.readUInt16BE(head + 1); free > last && free <= pageBytes - 4;) {
     filled += bytes.readUInt16BE(free + 2)
     last = free
     free = bytes.readUInt16BE(free)

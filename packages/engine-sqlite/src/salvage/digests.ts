@@ -138,7 +138,7 @@ export class DigestComparison {
 
   private indexOf(key: Uint8Array): number {
     let low = 0
-    for (let high = this.tallies.length; high - low > 1; ) {
+    for (let high = this.tallies.length; high - low > 1;) {
       const middle = (low + high) >>> 1
       if (compareBytes(this.tallies[middle]!.start, key) <= 0) low = middle
       else high = middle

@@ -29,7 +29,7 @@ export const readSectors = (fd: number | undefined, at: number, length: number):
   const bytes = Buffer.alloc(length)
   const holes: Array<readonly [number, number]> = []
   let hasFailed = false
-  for (let done = 0, attempts = 0; fd !== undefined && done < length; ) {
+  for (let done = 0, attempts = 0; fd !== undefined && done < length;) {
     const blockEnd = Math.min(length, done + blockBytes - ((at + done) % blockBytes))
     const end = hasFailed ? blockEnd : length
     try {

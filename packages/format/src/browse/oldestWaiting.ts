@@ -40,7 +40,7 @@ const firstsOfLanes = Effect.fnUntraced(function* (reads: Reads, queue: string, 
   const end = keyAt(queue, lanesEnd)
   const found: Array<{ readonly position: Uint8Array; readonly sentMs: number }> = []
   let from: Uint8Array | undefined = start
-  for (let limit = pageKeysMin, read = 0; from && read < keysMax && (read < keysMin || budget.keys > 0); ) {
+  for (let limit = pageKeysMin, read = 0; from && read < keysMax && (read < keysMin || budget.keys > 0);) {
     const page: ReadonlyArray<readonly [Uint8Array, Uint8Array]> = yield* Stream.runCollect(
       reads.scan({ start: from, end, limit, keysOnly: true })
     )

@@ -125,7 +125,7 @@ export const backlogOfGroup = Effect.fnUntraced(function* (
   if (group === "") return yield* invalidArgument("the name of the group must not be empty")
   const nowMs = yield* checkQueue(reads, queue)
   let count = 0
-  for (const search = new GroupSearch(queue, group); !search.isDone; ) {
+  for (const search = new GroupSearch(queue, group); !search.isDone;) {
     const page = yield* runPlan(reads, search.nextPage(nowMs))
     count += page.filter((message) => (state ? message.state === state : message.state !== "running")).length
   }

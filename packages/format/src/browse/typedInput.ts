@@ -53,7 +53,7 @@ export const typedKey = (input: string, types: ReadonlyArray<string>): Effect.Ef
   // If the key is a single string, do not split the input, because the string can contain commas.
   if (!isList && text !== "" && types.join() === "string") return Effect.succeed([typedValue(text)])
   const parts: Array<Typed> = []
-  for (let rest = isList ? text.slice(1).replace(/\]$/, "") : text; rest.trim() !== ""; ) {
+  for (let rest = isList ? text.slice(1).replace(/\]$/, "") : text; rest.trim() !== "";) {
     const [read, part] = nextPart.exec(rest) ?? []
     if (read === undefined || part === undefined) {
       const why = `its part ${parts.length + 1} is empty, or its quotes do not match`

@@ -16,7 +16,7 @@ export class Suspects {
 
   readonly has = (key: Uint8Array): boolean => {
     let low = 0
-    for (let high = this.ranges.length - 1; low < high; ) {
+    for (let high = this.ranges.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1
       if (compareBytes(this.ranges[middle]!.start, key) <= 0) low = middle
       else high = middle - 1

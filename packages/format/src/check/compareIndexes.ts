@@ -71,7 +71,7 @@ export const compareIndexes = async <Txn extends CheckTransaction>(
     const needed = !suspects || related.some(suspects.within) ? all : suspects.within(all)
     if (needed === undefined) return 0
     let range = needed
-    for (let limit = 1, visited = 0; ; ) {
+    for (let limit = 1, visited = 0; ;) {
       let attempts = 0
       // After a conflict, retry with a page of one key, so that constantly changing rows cannot stall the check.
       const page = await transaction((txn) => checkPage(txn, range, attempts++ === 0 ? limit : 1, visit))

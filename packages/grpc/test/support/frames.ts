@@ -44,7 +44,7 @@ export const hello = Buffer.concat([preface, settings()])
 
 export const framesOf = (bytes: Buffer): Array<Sent> => {
   const frames: Array<Sent> = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.readUIntBE(at, 3)
     frames.push({
       type: bytes[at + 3]!,

@@ -260,7 +260,7 @@ const overRegions = Effect.fnUntraced(function* (
   range: Range | undefined,
   visit: (rest: Range) => Effect.Effect<CachedRegion, KvError>
 ): Effect.fn.Return<void, KvError> {
-  for (let rest = range; rest !== undefined; ) {
+  for (let rest = range; rest !== undefined;) {
     const { end }: CachedRegion = yield* visit(rest)
     rest = end.length === 0 ? undefined : nonEmpty(end, rest.end)
   }

@@ -22,7 +22,7 @@ export const listRegions = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Array<RegionDescription>, KvError> {
   const found: Array<RegionDescription> = []
   const { end, start } = codec.encodeRegionRange(range)
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const infos = yield* pd.scanRegions({ start: from, end }, REGIONS_PAGE, deadlineMs)
     found.push(...infos.flatMap((info) => describe(codec, info)))
     const last: metapb.Region | undefined = infos.at(-1)?.region

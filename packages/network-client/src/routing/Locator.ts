@@ -274,7 +274,7 @@ export class Locator {
         if (high.length > 0 || info.region.endKey.length === 0) break
         key = info.region.endKey
       }
-      for (key = high; key.length > 0 && self.options.cache.locateBefore(bound) === undefined; ) {
+      for (key = high; key.length > 0 && self.options.cache.locateBefore(bound) === undefined;) {
         const info = yield* pd.previousRegion(key, deadlineMs)
         yield* self.take([info])
         // With API version dual, skip over regions that cannot contain any transactional key.

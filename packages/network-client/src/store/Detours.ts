@@ -75,7 +75,7 @@ export class Detours {
     // not be compared.
     const [isDirect, isForwarded] = yield* Effect.all([answers(storeId), answers(storeId, via)], { concurrency: 2 })
     if (isDirect || !isForwarded) return
-    for (let directAnswers = 0; via !== undefined && directAnswers < directAnswersNeeded; ) {
+    for (let directAnswers = 0; via !== undefined && directAnswers < directAnswersNeeded;) {
       if (this.vias.get(storeId) !== via) {
         this.vias.set(storeId, via)
         onDetour(storeId)

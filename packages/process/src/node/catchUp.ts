@@ -83,7 +83,7 @@ const whyNoSeat = ({ schedulers }: typeof Status.Type, address: string): string 
 /** Lists all replicas of a store, page by page. Each page begins with the last region of the previous page. */
 const replicasAt = Effect.fnUntraced(function* (ask: AskPort, { status_address }: Store) {
   const replicas = new Map<number, Replica>()
-  for (let from = ""; ; ) {
+  for (let from = ""; ;) {
     const { count, regions } = yield* ask(status_address, `/regions?from=${from}`, Replicas)
     for (const replica of regions) replicas.set(replica.peer_id, replica)
     const last = regions.at(-1)?.start_key ?? from

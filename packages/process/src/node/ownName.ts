@@ -38,7 +38,7 @@ export const awaitOwnName = Effect.fnUntraced(function* (addresses: Addresses) {
   // Check `node.listen` at once, because waiting cannot fix a wrong value.
   if (addresses.listen.host !== addresses.host) yield* Effect.scoped(listen(addresses.listen))
   const startedNanos = yield* Clock.monotonicTimeNanos
-  for (let logged: string | undefined; ; ) {
+  for (let logged: string | undefined; ;) {
     const why = yield* whyNotOwnName(addresses)
     if (why === undefined) return
     if (Number((yield* Clock.monotonicTimeNanos) - startedNanos) / 1e6 >= nameWaitMsMax) {

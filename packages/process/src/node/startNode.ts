@@ -61,9 +61,7 @@ export interface NodeOptions {
 
 /** The errors of a node. Each has a `message` for the user, except a StoreConfigError, which has `problems`. */
 export type NodeError =
-  | KvError
-  | StartError
-  | Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
+  KvError | StartError | Layer.Error<ReturnType<typeof memberProcess> | ReturnType<typeof storeProcess>>
 
 export interface RunningNode {
   readonly clusterId: ClusterId

@@ -77,7 +77,7 @@ export class SharedNode {
   private async run(): Promise<KvError | undefined> {
     const claimNode = await loadClaimNode(this.directory)
     let other: NodeRecord | undefined
-    for (let failures = 0; !this.isStopped; ) {
+    for (let failures = 0; !this.isStopped;) {
       let claim: NodeClaim | undefined
       try {
         claim = claimNode()

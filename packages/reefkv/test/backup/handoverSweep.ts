@@ -96,7 +96,7 @@ export const runHandover = async ({ accident, at, isDurable }: Case) => {
       return isSafe
     })
     const burst = Effect.fnUntraced(function* (db) {
-      for (let left = 8; left > 0 && (yield* order(db)); ) left--
+      for (let left = 8; left > 0 && (yield* order(db));) left--
     })
 
     const a = yield* start("A")

@@ -64,7 +64,7 @@ test.each([
     }))
     for (let i = 0; i < 3; i++) yield* Effect.flip(db.write({ a: "1" }))
     // The archive recovers at the beginning of a pause.
-    for (const before = link.failures; link.failures === before; ) yield* Effect.sleep(100)
+    for (const before = link.failures; link.failures === before;) yield* Effect.sleep(100)
     link.isFailing = false
     expect(yield* msOf(db.write({ a: "2" }))).toBeLessThan(3_000)
   })()

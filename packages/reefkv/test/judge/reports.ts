@@ -45,7 +45,7 @@ export const report = (draw: Draw): Call => {
   const references = draw.ids().map((id, at) => ({ at, id: rng.chance(0.1) ? null : id + rng.below(3) }))
   const pages: Call["on"] = async (scope) => {
     const all: Array<unknown> = []
-    for (let cursor: string | undefined; all.length < 3; ) {
+    for (let cursor: string | undefined; all.length < 3;) {
       const list = sorted.open(scope, cursor)
       const page = await list.page({ total: true })
       all.push([page.rows.map(([key, item]) => [key, shown(version, item)]), page.total, await list.count()])

@@ -97,7 +97,7 @@ export const makePods = ({ dnsLagMs, folder, manifest, network }: PodsOptions) =
     while (startupProbe !== undefined && !pod.isTerminating && !(await passes(pod.ip, startupProbe))) {
       await Bun.sleep(probeEveryMs)
     }
-    for (let liveMs = performance.now(), readyMs = liveMs; !pod.isTerminating; ) {
+    for (let liveMs = performance.now(), readyMs = liveMs; !pod.isTerminating;) {
       const [isLive, isReady] = await Promise.all([passes(pod.ip, livenessProbe!), passes(pod.ip, readinessProbe!)])
       const nowMs = performance.now()
       if (isLive) liveMs = nowMs

@@ -51,7 +51,7 @@ test("above a limit of growing pages, a page has that many rows, and another fol
     const size = new PageSize(thresholdOf(name))
     const { bytes, count } = sizeAt(name, "above")
     const pages: Array<number> = []
-    for (const rows = Array(count).fill(bytes); rows.length > 0; )
+    for (const rows = Array(count).fill(bytes); rows.length > 0;)
       pages.push(size.cut(rows.splice(0, size.rows), Number).length)
     expect([name, pages.at(-2)]).toEqual([name, thresholdOf(name)])
   }

@@ -28,7 +28,7 @@ const openCopy = async (damaged: string, copy: string, options: OpenOptions = {}
   if (db === undefined) return undefined
   const sees = async (ms: number, ...types: ReadonlyArray<DatabaseEvent["type"]>): Promise<boolean> => {
     const hasSeen = () => types.some((type) => seen.has(type))
-    for (const end = performance.now() + ms; !hasSeen() && performance.now() < end; ) await Bun.sleep(20)
+    for (const end = performance.now() + ms; !hasSeen() && performance.now() < end;) await Bun.sleep(20)
     return hasSeen()
   }
   // A damaged store may also fail to close.

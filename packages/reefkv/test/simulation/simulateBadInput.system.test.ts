@@ -141,7 +141,7 @@ test("a process that never ends is named with what it waits for", async () => {
 
 test("a busy wait for the clock ends", async () => {
   const error = await ofProcess(() => {
-    for (const endMs = Date.now() + 5; Date.now() < endMs; );
+    for (const endMs = Date.now() + 5; Date.now() < endMs;);
   })
   expect(error).toStartWith("not-simulated: seed 1: ada waits in a busy loop")
 })

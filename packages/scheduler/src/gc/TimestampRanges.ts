@@ -68,7 +68,7 @@ export class TimestampRanges {
     const merged: Array<Piece> = []
     let oldTs = 0n
     let newTs = 0n
-    for (let i = 0, j = 0; i < this.pieces.length || j < reported.length; ) {
+    for (let i = 0, j = 0; i < this.pieces.length || j < reported.length;) {
       const old = this.pieces[i]
       const next = reported[j]
       const order = old === undefined ? 1 : next === undefined ? -1 : compareBytes(old.start, next.start)

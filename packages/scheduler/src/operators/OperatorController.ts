@@ -36,8 +36,7 @@ import {
 } from "./OperatorStep.ts"
 
 export type Added =
-  | { readonly _tag: "Started"; readonly operator: Operator }
-  | { readonly _tag: "Refused"; readonly reason: string }
+  { readonly _tag: "Started"; readonly operator: Operator } | { readonly _tag: "Refused"; readonly reason: string }
 
 /**
  * An operator ends if its region is missing for longer than this. After a split the parent can be missing for a moment: the

@@ -8,8 +8,7 @@
  * received, as browsers do, and gets the `change`s that it missed. If it was away for too long, it gets a new `state`.
  */
 export type LiveMessage =
-  | { readonly type: "state"; readonly state: ClusterState }
-  | { readonly type: "change"; readonly change: ClusterChange }
+  { readonly type: "state"; readonly state: ClusterState } | { readonly type: "change"; readonly change: ClusterChange }
 
 export const CHANGE_INTERVAL_MS = 250
 

@@ -79,7 +79,7 @@ const withoutUnseen = (history: ReadonlyArray<HistoryEntry>): Array<HistoryEntry
     if (operation.type === "get" && operation.found !== undefined) seen.add(operation.found)
     if (operation.type === "cas" && operation.result?.previous !== undefined) seen.add(operation.result.previous)
   }
-  for (let before = -1; before !== seen.size; ) {
+  for (let before = -1; before !== seen.size;) {
     before = seen.size
     for (const { operation } of history) {
       if (operation.type !== "cas" || operation.expected === undefined) continue

@@ -18,9 +18,7 @@ export type Headers = Readonly<Record<string, string>> | undefined
 export type Handler = (from: Host, bytes: Uint8Array, reply: Reply, headers?: Headers) => void
 
 export type CallEnd =
-  | { readonly _tag: "Answered"; readonly bytes: Uint8Array }
-  | { readonly _tag: "Refused" }
-  | { readonly _tag: "Lost" }
+  { readonly _tag: "Answered"; readonly bytes: Uint8Array } | { readonly _tag: "Refused" } | { readonly _tag: "Lost" }
 
 const noReply: Reply = () => {}
 const refused: CallEnd = { _tag: "Refused" }

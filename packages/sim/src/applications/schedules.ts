@@ -74,7 +74,7 @@ class Occurrences {
    */
   checkComplete(name: string, periodMs: number, storedMs: number, nextMs: number): void {
     const ran = [...(this.seen.get(name) ?? [])].sort(([a], [b]) => a - b)
-    for (let atMs = (Math.floor(storedMs / periodMs) + 1) * periodMs; atMs < nextMs; ) {
+    for (let atMs = (Math.floor(storedMs / periodMs) + 1) * periodMs; atMs < nextMs;) {
       const [foundMs, found] = ran.find(([ms]) => ms >= atMs) ?? []
       const isExcused = found !== undefined && found.ranMs > atMs + downtimeMs - periodMs
       if (foundMs === undefined || (foundMs !== atMs && !isExcused)) {

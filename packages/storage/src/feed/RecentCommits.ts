@@ -115,7 +115,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
       // timestamp.
       const seen = new Set<string>()
       for (const bytes of chunks) {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           const key = bytes.subarray(at + lengthBytes, at + lengthBytes + bytes.readUInt32LE(at))
           at += lengthBytes + key.length
           if (timestampOf(key) <= sinceTs || !keyInRange(key, start, end) || seen.has(mapKey(key))) continue

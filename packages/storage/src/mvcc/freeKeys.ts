@@ -23,7 +23,7 @@ export const freeKeys = (
 ): Uint8Array | undefined => {
   if (mutations.length < checkedTogetherMin || view.firstVersions === undefined) return undefined
   const free = new Uint8Array(mutations.length)
-  for (let index = 0; index < mutations.length; ) {
+  for (let index = 0; index < mutations.length;) {
     const indexes: Array<number> = []
     for (; index < mutations.length && indexes.length < seeksMax; index++) {
       const { assertion, op } = mutations[index] as kvrpcpb.Mutation

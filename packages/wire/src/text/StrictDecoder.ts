@@ -53,7 +53,7 @@ export class StrictDecoder {
 
   /** Decodes line by line, because the error of a TextDecoder has no position. */
   *push(chunk: Uint8Array): Generator<string> {
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const end = lineEndIn(chunk, start)
       yield this.decode(chunk.subarray(start, end))
       start = end

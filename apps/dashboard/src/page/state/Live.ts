@@ -60,7 +60,7 @@ const readStream = async (url: string, lastId: string, onMessage: (id: string, d
     const response = await fetch(url, { headers, cache: "no-store", signal: connection.signal }).catch(lost)
     const reader = response?.ok ? response.body?.getReader() : undefined
     const decoder = new TextDecoder()
-    for (let held = ""; ; ) {
+    for (let held = ""; ;) {
       const piece = await reader?.read().catch(lost)
       if (piece === undefined || piece.done) return
       clearTimeout(timer)

@@ -306,8 +306,7 @@ export interface Table<
  * is allowed.
  */
 type LoadedRow<Key extends ReadonlyArray<KeyPart>, Input, New> =
-  | readonly [key: GivenKey<Key>, value: Given<Input>]
-  | Given<New>
+  readonly [key: GivenKey<Key>, value: Given<Input>] | Given<New>
 
 /** Reads, writes and watches the rows of a collection outside a transaction. */
 export interface LiveTable<

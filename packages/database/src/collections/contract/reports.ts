@@ -45,8 +45,7 @@ export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
  * that maps the name of each result to a field or a function.
  */
 export type Aggregates<Key, Value, Type> =
-  | ReadonlyArray<FieldOrPath<Value, Type>>
-  | { readonly [name: string]: FieldOrFunction<Key, Value, Type> }
+  ReadonlyArray<FieldOrPath<Value, Type>> | { readonly [name: string]: FieldOrFunction<Key, Value, Type> }
 
 /**
  * The names of the results of an aggregate option. If the option is omitted, `Given` is inferred as the whole

@@ -62,8 +62,7 @@ export type IndexPath<Value> = IndexableField<Value> | Extract<Paths<Value, []>,
  * never collides in a unique index.
  */
 export type IndexOn<Value> =
-  | IndexPath<Value>
-  | readonly [IndexPath<Value>, IndexPath<Value>, ...ReadonlyArray<IndexPath<Value>>]
+  IndexPath<Value> | readonly [IndexPath<Value>, IndexPath<Value>, ...ReadonlyArray<IndexPath<Value>>]
 
 /** An element of `unique` or `index`. */
 export type DeclaredIndex<Value> = IndexOn<Value> | IndexWithOptions<IndexOn<Value>>

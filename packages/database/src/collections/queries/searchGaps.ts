@@ -124,7 +124,7 @@ export const gapsFor = async (
   const [rows, head, storedHead] = [rowsOf(collection), indexOf(collection, name), indexOf(collection, index.field)]
   const size = new PageSize(pageRowsMax)
   const hits: Array<SortedHit> = []
-  for (const left = [...listed.values()]; left.length > 0; ) {
+  for (const left = [...listed.values()]; left.length > 0;) {
     const keys = left.splice(0, size.rows).map((packed) => join(rows, packed))
     const values = await reader.getMany(keys)
     size.cut(values, (bytes) => bytes?.length ?? 0)

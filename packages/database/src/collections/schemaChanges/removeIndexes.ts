@@ -48,7 +48,7 @@ const deleteEntries = async (
   shape: StoredShape,
   field: string
 ): Promise<boolean> => {
-  for (let rest: Range | undefined = tuplesWith(indexOf(collection, field)); rest !== undefined; ) {
+  for (let rest: Range | undefined = tuplesWith(indexOf(collection, field)); rest !== undefined;) {
     signal.throwIfAborted()
     const range: Range = rest
     const page = await store.transaction(async (txn) => {

@@ -184,7 +184,7 @@ test.each([
     const rows = async function* () {
       yield first
       yield { id: 50_000, name: "b" }
-      for (let id = 2; (await table.get(50_000)) === undefined; ) {
+      for (let id = 2; (await table.get(50_000)) === undefined;) {
         for (const end = id + 512; id < end; id++) yield { id, name: "c" }
       }
       await table.delete(50_000)

@@ -56,7 +56,7 @@ export const endTransactionsBefore = Effect.fnUntraced(function* (
   const { codec, pd, runner } = parts.routing
   const clearLocks = makeClearLocks(parts)
   const backoff = new Backoff()
-  for (let rest: Range | undefined = { start: from, end: EMPTY }; rest !== undefined; ) {
+  for (let rest: Range | undefined = { start: from, end: EMPTY }; rest !== undefined;) {
     if (runner.nowMs() >= pauseMs) return rest.start
     const command = scanLockCommand(codec, rest, ts, locksAtOnce)
     const { region, reply } = yield* runner.runUntil(command, deadlineMs)

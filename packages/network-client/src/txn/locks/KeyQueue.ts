@@ -59,7 +59,7 @@ export class QueuePosition {
     max: number
   ): Array<[QueuePosition, Work]> {
     const line: Array<[QueuePosition, Work]> = []
-    for (let { followers } = this as QueuePosition; followers?.length === 1 && line.length < max; ) {
+    for (let { followers } = this as QueuePosition; followers?.length === 1 && line.length < max;) {
       const next = followers[0] as QueuePosition
       const work = typeof next.claim === "string" ? undefined : byClaim.get(next.claim)
       if (work === undefined || next.ahead > 1 || !fits(work)) break

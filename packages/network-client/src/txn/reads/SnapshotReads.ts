@@ -423,7 +423,7 @@ export class SnapshotReads {
       const hasRights = showsReadable && this.parts.routing.stores.isEmbedded !== true
       const keys: Array<Uint8Array> = []
       let mayBeFiltered = false
-      for (let rest: Range | undefined = whole; rest !== undefined && keys.length < limit; ) {
+      for (let rest: Range | undefined = whole; rest !== undefined && keys.length < limit;) {
         const options = { limit: Math.min(limit - keys.length, pageKeys), reverse: false, keysOnly: true }
         const page: ReadPage = yield* this.page(rest, { ...options, showsReadable })
         const merging = { ...options, limit: limit - keys.length }

@@ -78,7 +78,7 @@ const restoreBesideReaders = async (
     same("watch during a restore", seen.sort(byKey), entries)
   }
   const followQuery = async () => {
-    for (let rows: Items = []; rows.length < entries.length; ) {
+    for (let rows: Items = []; rows.length < entries.length;) {
       rows = (await results.next()).value
       checkPart("live query", rows, entries)
     }

@@ -24,7 +24,7 @@ export async function* runSide(
   cases: ReadonlyArray<string>,
   variables: Readonly<Record<string, string>> = {}
 ): AsyncGenerator<Trace | Error> {
-  for (let done = 0; done < cases.length; ) {
+  for (let done = 0; done < cases.length;) {
     const args = [join(import.meta.dir, "side/main.ts"), checkout, previous, ...cases.slice(done)]
     const child = spawn(process.execPath, args, { env: { ...env, ...variables }, stdio: ["ignore", "pipe", "inherit"] })
     const exited = new Promise((resolve) => child.once("close", (code, signal) => resolve(signal ?? code)))

@@ -17,14 +17,7 @@ export const attemptsMax = 3
 export const groupConcurrency = 1
 
 export type Behaviour =
-  | "returns"
-  | "commits"
-  | "fails once"
-  | "hangs once"
-  | "works long"
-  | "always fails"
-  | "gives up"
-  | "postpones"
+  "returns" | "commits" | "fails once" | "hangs once" | "works long" | "always fails" | "gives up" | "postpones"
 
 export interface Entry {
   readonly number: number

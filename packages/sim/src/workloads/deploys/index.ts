@@ -74,7 +74,7 @@ const play = (run: Run, isDurable: boolean): void => {
 
   // Check that exactly one of the containers that want to write succeeds, without manual intervention.
   while (living().length < 2) deploy({})
-  for (let before = -1; before !== living().length; ) {
+  for (let before = -1; before !== living().length;) {
     before = living().length
     run.forMs(settleMs)
     const sinceMs = world.nowMs

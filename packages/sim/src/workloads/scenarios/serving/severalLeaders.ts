@@ -48,7 +48,7 @@ const closedLoop = (s: Steps, regions: ReadonlyArray<Led>, callers: number) => {
     /** Runs for `count` more writes, and returns how much each counter has grown per write. */
     run: (count: number, ...counters: ReadonlyArray<string>): Array<number> => {
       const before = counters.map((name) => s.sumOf(name))
-      for (const end = writes + count; writes < end; ) step()
+      for (const end = writes + count; writes < end;) step()
       return counters.map((name, i) => (s.sumOf(name) - before[i]!) / count)
     },
     runUntil: (what: string, holds: () => boolean): void => {
