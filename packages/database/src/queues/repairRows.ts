@@ -10,6 +10,7 @@
  * repair stores no progress: after a crash it starts again, and a healthy row is only read.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
+import { yieldToEventLoop } from "@reefkv/client/internal"
 import {
   decodeRow,
   decodeValue,
@@ -157,6 +158,8 @@ const runStep = async ({ background, store, write }: RepairHost, messages: Messa
     for await (const scanned of snapshot.scan({ start: positionOf(step.from), end: positionOf(step.to) }).pages()) {
       const rest = scanned.map(([at, bytes]): Row => [unpackKey(at, messages.keyTypes, head.length) as QueueKey, bytes])
       while (rest.length > 0) {
+        // An embedded store answers without a turn of the event loop, so the scan would hold up the program's jobs.
+        await yieldToEventLoop()
         background.signal.throwIfAborted()
         const page = rest.splice(0, size.rows)
         let neededBytes = 0

@@ -152,6 +152,28 @@ test("the jobs and the calls of a healthy queue do not wait for its repair", asy
   expect(await isMarked()).toBe(true)
 })
 
+test("the first job of a long queue starts while the repair is still reading", async () => {
+  const { db } = start()
+  await db.transaction((tx) => Promise.all(Array.from({ length: 4_000 }, () => tx.in(work).send("a", { priority: 1 }))))
+  await unmark()
+  let checked = 0
+  const snapshot = (options) => {
+    const real = world().store.snapshot(options)
+    const getMany = (keys) => {
+      checked += keys.length
+      return real.getMany(keys)
+    }
+    return options?.timestamp === undefined ? real : { scan: (range) => real.scan(range), getMany }
+  }
+  const first = Promise.withResolvers()
+  const consumer = world()
+    .process({}, { snapshot })
+    .in(work)
+    .consume(() => first.resolve(checked))
+  expect(await first.promise).toBeLessThan(4_000)
+  await consumer.stop()
+})
+
 test("a transaction that meets a stale locator gets the right answers in each run, and commits once", async () => {
   const { db, jobs } = start()
   for (const id of ["done", "moved"]) await jobs.send(id, { id })
