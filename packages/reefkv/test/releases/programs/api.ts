@@ -45,6 +45,7 @@ export const signatures: Readonly<Record<string, Signature>> = {
   "LiveTable#watch": { returns: "RowWatch", options: ["WatchOptions"] },
   "QueueAccess#send": { options: ["SendOptions"] },
   "QueueAccess#consume": { returns: "Consumer", passes: "Job", options: ["ConsumeOptions"] },
+  "QueueAccess#deleteGroup": { options: ["DeleteGroupOptions"] },
   "QueueAccess#purge": { options: ["PurgeOptions"] },
   "QueueAccess#repeat": { options: ["RepeatOptions"] },
   "ByteStore#transaction": { passes: "KvTransaction" },

@@ -42,7 +42,7 @@ export const addCompared = (totals: ReturnType<typeof noTotals>, { steps }: Trac
 
 /** Returns the totals, and the problems of the run as a whole. Coverage is checked if the run has all base cases. */
 export const compare = async ({ accepted, cases, onCase, previous, today }: Comparison) => {
-  const sides = [previous, today].map((checkout) => runSide(checkout, previous, cases))
+  const sides = [previous, today].map((checkout) => runSide(checkout, cases))
   const reached = new Set<string>()
   const problems: Array<string> = []
   const totals = noTotals()
@@ -62,7 +62,7 @@ export const compare = async ({ accepted, cases, onCase, previous, today }: Comp
     const own = [
       ...unexplained.map((one) => describe(one, "previous", "today")),
       ...faultsOf(now),
-      ...outdated.map(({ reason }) => `accepted.ts lists a difference that this program no longer shows: ${reason}`)
+      ...outdated.map(({ change }) => `accepted.ts lists a difference that this program no longer shows: ${change}`)
     ]
     onCase(name, own, traces)
     for (const one of now.reached) if (baseCases.includes(name)) reached.add(one)

@@ -7,9 +7,7 @@ import { type Trace, ways } from "./Trace.ts"
 
 export const compareWays = async ({ cases, onCase, today }: Pick<Comparison, "cases" | "onCase" | "today">) => {
   await using workplace = makeWorkplace()
-  const sides = ways.map((way) =>
-    runSide(today, today, cases, { PROGRAM_WAY: way, PROGRAM_FOLDER: workplace.directory })
-  )
+  const sides = ways.map((way) => runSide(today, cases, { PROGRAM_WAY: way, PROGRAM_FOLDER: workplace.directory }))
   const totals = noTotals()
   for (const name of cases) {
     const traces: Array<Trace | Error> = await Promise.all(sides.map(async (side) => (await side.next()).value))

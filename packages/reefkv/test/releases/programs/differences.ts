@@ -31,10 +31,6 @@ const inLines = (at: string, previous: ReadonlyArray<string>, today: ReadonlyArr
   ]
 }
 
-/** Leaves the counter `changes` out of a stored shape. No later step depends on its value. */
-export const withoutCounter = (line: string): string =>
-  /^\["\w+", 2\] = /.test(line) ? line.replace(/gchanges(%18)?(%[0-9a-f]{2}|.)/, "") : line
-
 /** The first call that differs. Everything after it in the step can be its consequence. */
 const inCalls = (previous: Step, today: Step): Found | undefined => {
   for (let at = 0; at < Math.max(previous.calls.length, today.calls.length); at++) {
@@ -68,8 +64,7 @@ export const differencesOf = (previous: Trace, today: Trace): { differences: Arr
     const stored = inLines("stored", before.stored, now.stored)
     const found = call === undefined ? [...inLines("events", before.events, now.events), ...stored] : [call]
     differences.push(...found.map((one) => ({ step, traits, context, ...one })))
-    const hasOtherData = inLines("stored", before.stored.map(withoutCounter), now.stored.map(withoutCounter)).length > 0
-    if (hasOtherData) return { differences, compared: at + 1 }
+    if (stored.length > 0) return { differences, compared: at + 1 }
   }
   return { differences, compared: previous.steps.length }
 }

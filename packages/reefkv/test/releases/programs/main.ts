@@ -43,12 +43,11 @@ const { positionals: names, values: flags } = parseOrExit(import.meta.path, () =
   })
 )
 const checkout = process.env["TEST_CHECKOUT"]
-const listed = accepted[previousRelease.version] ?? []
 
 const chooseCases = (): Array<string> => {
   const [sampled, complete] = flags.ways ? [sampledWayCases, wayCases] : [sampledCases, completeCases]
   const drawn = (flags.sample ? sampled : complete)(parseSeed(flags.seed) ?? seedOr(1))
-  const all = flags.ways ? drawn : [...baseCases, ...listed.map(({ example }) => example), ...drawn]
+  const all = flags.ways ? drawn : [...baseCases, ...accepted.map(({ example }) => example), ...drawn]
   if (names.length === 0) return inPart([...new Set(all)])
   const chosen = names.flatMap((name) => {
     const some = /\/\d+$/.test(name) ? [name] : all.filter((one) => one.startsWith(`${name}/`))
@@ -80,7 +79,7 @@ const { problems, totals } = await (flags.ways ? compareWays : compare)({
   previous: flags.ways ? undefined : await checkoutOf(previousRelease.commit),
   today: resolve(checkout ?? root),
   cases,
-  accepted: listed,
+  accepted,
   onCase: (name, own, [, today]) => {
     if (flags.trace && !(today instanceof Error)) printTrace(today)
     if (own.length === 0) return

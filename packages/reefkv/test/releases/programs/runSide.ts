@@ -20,12 +20,11 @@ const env = {
 /** Yields the trace of each case, or an error if its process has died. The later cases then get a new process. */
 export async function* runSide(
   checkout: string,
-  previous: string,
   cases: ReadonlyArray<string>,
   variables: Readonly<Record<string, string>> = {}
 ): AsyncGenerator<Trace | Error> {
   for (let done = 0; done < cases.length;) {
-    const args = [join(import.meta.dir, "side/main.ts"), checkout, previous, ...cases.slice(done)]
+    const args = [join(import.meta.dir, "side/main.ts"), checkout, ...cases.slice(done)]
     const child = spawn(process.execPath, args, { env: { ...env, ...variables }, stdio: ["ignore", "pipe", "inherit"] })
     const exited = new Promise((resolve) => child.once("close", (code, signal) => resolve(signal ?? code)))
     const deadline = setTimeout(() => child.kill("SIGKILL"), scaled(caseMsMax))

@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { seedOr } from "../../../../../scripts/testSeed.ts"
-import { hasCommit, previousRelease } from "../checkout.ts"
+import { changesWith, hasCommit, previousRelease } from "../checkout.ts"
+import { accepted } from "./accepted.ts"
 import { differencesOf } from "./differences.ts"
 
 const timeoutMs = 900_000
@@ -18,6 +19,10 @@ test.skipIf(!hasCommit(previousRelease.commit))(
   },
   timeoutMs
 )
+
+test("each accepted difference names one line of the changelog", () => {
+  expect(accepted.map(({ change }) => change).filter((change) => changesWith(change).length !== 1)).toEqual([])
+})
 
 const call = { name: "Table#get", args: "1", outcome: "7" }
 const step = { name: "get", calls: [call], outcome: "undefined", events: ["a"], stored: ["k = 1"], traits: [] }

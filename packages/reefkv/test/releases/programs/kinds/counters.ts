@@ -18,14 +18,27 @@ const counterSteps = (p: Program) => {
     total: () => read(db),
     "snapshot: total": () => read(db.snapshot()),
     "transaction: add": () => db.transaction(async (tx) => [await add(tx), await read(tx)]),
+    counters: async () => {
+      const options = p.some({ prefix: "a", reverse: true, limit: 2 }, 0.5)
+      await add(db)
+      return [await db.counters(options).toArray(), await db.snapshot().counters(options).keys()]
+    },
+    deleteCounter: () => db.deleteCounter(key()),
+    deleteCounters: () => db.deleteCounters({ prefix: key() }),
+    "transaction: deleteCounter": () =>
+      db.transaction(async (tx) => [await add(tx), await tx.deleteCounter(key()), await tx.counters().toArray()]),
     "time passes": () => pause(1_500),
     lock: () =>
-      db.lock(key(), { ttl: ttl(), signal: new AbortController().signal }, async (lease) => {
-        await pause(isRealTime ? 1 : p.rng.pick([1, 3_000]))
-        await add(db)
-        if (p.mistake(0.3)) throw new Error("failed")
-        return [typeof lease.token, lease.signal.aborted]
-      }),
+      db.lock(
+        key(),
+        { ttl: ttl(), signal: new AbortController().signal, ...p.some({ deleteOnRelease: true }) },
+        async (lease) => {
+          await pause(isRealTime ? 1 : p.rng.pick([1, 3_000]))
+          await add(db)
+          if (p.mistake(0.3)) throw new Error("failed")
+          return [typeof lease.token, lease.signal.aborted]
+        }
+      ),
     "lock that is held": async () => {
       const holder = db.lock("held", { ttl: "2s" }, async ({ token }) => pause(1_000).then(() => token))
       await pause(100)

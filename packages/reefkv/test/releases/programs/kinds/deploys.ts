@@ -30,8 +30,7 @@ const withRename = (p: Program, version: Version, isReversible: boolean): Versio
   next.indexes = version.indexes.map((index) => (index === from ? to : index))
   if (isReversible)
     return withMigration(next, { up, down, ...p.some({ keeps: ["team"], renames: { [from]: to } }, 0.6) })
-  const isTyped = p.offers("migration")
-  return withMigration(next, isTyped ? p.reefkv.migration(version.model.schema(), next.model.schema(), up) : up)
+  return withMigration(next, p.reefkv.migration(version.model.schema(), next.model.schema(), up))
 }
 
 /** What a deploy does to the stored rows. */

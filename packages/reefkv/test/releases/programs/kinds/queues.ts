@@ -127,6 +127,10 @@ const stepsOf = (p: Program, jobs, model: Model) => {
       await someSends()
       await queue.purgeGroup(groupOf(p))
     },
+    deleteGroup: async () => {
+      await someSends()
+      return queue.deleteGroup(groupOf(p), p.some({ idPrefix: "t" }))
+    },
     pause: async () => {
       await queue.pause()
       await someSends()
@@ -134,6 +138,7 @@ const stepsOf = (p: Program, jobs, model: Model) => {
     },
     resend: async () => queue.resend((await makeDeadLetter()).id),
     discard: async () => queue.discard((await makeDeadLetter()).id),
+    discardGroup: async () => queue.discardGroup((await makeDeadLetter()).group ?? groupOf(p)),
     resendAll: () => queue.resendAll(),
     discardAll: () => queue.discardAll(),
     repeat: async () => {

@@ -3,7 +3,6 @@ import type { Program } from "../side/Program.ts"
 
 export const references = async (p: Program): Promise<void> => {
   await p.open()
-  if (!p.offers("CollectionOptions#references")) return
   const { collection, unchecked } = p.reefkv
   const plain = { key: [Number], value: unchecked() }
   const indexed = { ...plain, index: ["post", "parent"] }

@@ -3,7 +3,7 @@ import type { Library } from "../schemas/libraries.ts"
 import { indexPathOf, Model } from "../schemas/Model.ts"
 import type { Program } from "../side/Program.ts"
 import { pause } from "../side/virtualClock.ts"
-import { isRealTime, timeoutMs } from "../side/way.ts"
+import { brief, isRealTime, timeoutMs } from "../side/way.ts"
 import { firstWrite } from "../Trace.ts"
 import { type Calls, idCount, idOf, reads, type Subject, writes } from "./tableCalls.ts"
 
@@ -82,9 +82,15 @@ const stepsOf = (p: Program, subject: Subject, { copies, users }) => {
       )
       return db.in(users).load(rows, { ...options, overwrite: !p.mistake(0.3) })
     },
-    ...(p.offers("Table#createMany") && {
-      "createMany with a bad input": () => db.in(users).createMany([model.validInput(50), { id: "51" }])
-    }),
+    "createMany with a bad input": () => db.in(users).createMany([model.validInput(50), { id: "51" }]),
+    deleteExpired: async () => {
+      await db
+        .in(users)
+        .put(3, model.input(3), { ttl: brief("100ms") })
+        .catch(ignoreError)
+      await pause(200)
+      return db.deleteExpired(users)
+    },
     copyFrom: () => db.in(copies).copyFrom(db.in(users), copyOptions()),
     "transaction: copyFrom": () => db.transaction((tx) => tx.in(copies).copyFrom(tx.in(users), { overwrite: true })),
     "put into another collection": async () => {

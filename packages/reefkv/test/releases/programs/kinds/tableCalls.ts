@@ -57,7 +57,7 @@ const findOptions = (p: Program, canSort: boolean) => {
   const options = p.some({ reverse: true, limit: p.rng.between(1, 3), offset: 1, where }, 0.2)
   if (p.mistake(0.04))
     return { ...options, ...p.rng.pick([{ limit: -1 }, { cursor: "x" }, { to: undefined }, { limt: 1 }]) }
-  if (!p.rng.chance(0.3) || !canSort || !p.offers("SortOptions#sort")) return options
+  if (!p.rng.chance(0.3) || !canSort) return options
   const { reverse: _, ...others } = options
   return { ...others, sort: p.rng.pick([["team"], [{ on: "team", reverse: true }, "name"], [(row) => -row.id]]) }
 }
@@ -147,16 +147,14 @@ export const reads = (p: Program, subject: Subject): Calls => ({
   "list.keys": (table) => anyList(p, subject, table).keys(),
   "list.values": async (table) => scribble(await anyList(p, subject, table).values()),
   "list.count": (table) => anyList(p, subject, table).count(),
-  ...(p.offers("Table#find") && finds(p, subject)),
-  ...(p.offers("List#sum") && {
-    "list.sum": (table) => anyList(p, subject, table).sum(p.mistake(0.5) ? p.rng.pick(subject.model.further) : "team"),
-    "list.groupBy": (table) => {
-      const field = p.mistake(0.5) ? p.rng.pick(subject.model.further) : "id"
-      const options = { sum: ["id"], min: { low: field }, max: { high: field }, sort: [{ on: "count", reverse: true }] }
-      return anyList(p, subject, table).groupBy(({ team }) => ({ team }), p.some(options, 0.6))
-    },
-    join: (table) => table.join([{ to: idOf(p) }, { to: p.mistake(0.2) ? "1" : null }], { on: "to", as: "row" })
-  })
+  ...finds(p, subject),
+  "list.sum": (table) => anyList(p, subject, table).sum(p.mistake(0.5) ? p.rng.pick(subject.model.further) : "team"),
+  "list.groupBy": (table) => {
+    const field = p.mistake(0.5) ? p.rng.pick(subject.model.further) : "id"
+    const options = { sum: ["id"], min: { low: field }, max: { high: field }, sort: [{ on: "count", reverse: true }] }
+    return anyList(p, subject, table).groupBy(({ team }) => ({ team }), p.some(options, 0.6))
+  },
+  join: (table) => table.join([{ to: idOf(p) }, { to: p.mistake(0.2) ? "1" : null }], { on: "to", as: "row" })
 })
 
 export const writes = (p: Program, subject: Subject): Calls => {
@@ -208,15 +206,13 @@ export const writes = (p: Program, subject: Subject): Calls => {
         await table.create(p.traits.has("serial") && p.rng.chance(0.7) ? input : { id, ...input }, putOptions(p))
       )
     }),
-    ...(p.offers("Table#createMany") && {
-      createMany: async (table) => {
-        const ids = p.rng.shuffle([0, 1, 2, 3]).slice(0, 2)
-        await emptied(table, ids)
-        const inputs = ids.map((id) => model.input(id))
-        for (const input of inputs) if (p.traits.has("serial") && p.rng.chance(0.5)) delete input.id
-        scribble(await table.createMany(inputs, putOptions(p)))
-      }
-    }),
+    createMany: async (table) => {
+      const ids = p.rng.shuffle([0, 1, 2, 3]).slice(0, 2)
+      await emptied(table, ids)
+      const inputs = ids.map((id) => model.input(id))
+      for (const input of inputs) if (p.traits.has("serial") && p.rng.chance(0.5)) delete input.id
+      scribble(await table.createMany(inputs, putOptions(p)))
+    },
     putMany: (table) => table.putMany(twoRows(), putOptions(p)),
     insertMany: async (table) => {
       const rows = twoRows()

@@ -35,12 +35,10 @@ export class Program {
   private readonly events: Array<string> = []
   private changes: () => Promise<Array<string>>
 
-  /** `offers` tells whether both releases have a public name. */
   constructor(
     private readonly name: string,
     readonly number: number,
-    private readonly release,
-    readonly offers: (name: string) => boolean
+    private readonly release
   ) {
     this.rng = new Rng(name)
     this.reefkv = this.recorder.wrap("", release)

@@ -1,7 +1,6 @@
-/** `main.ts CHECKOUT PREVIOUS CASE...` runs programs on the code of CHECKOUT, and prints the trace of each as a line. */
+/** `main.ts CHECKOUT CASE...` runs programs on the code of CHECKOUT, and prints the trace of each as a line. */
 import "./virtualClock.ts"
 import { join } from "node:path"
-import { publicNamesOf } from "../api.ts"
 import { parseCase } from "../cases.ts"
 import { concurrent } from "../kinds/concurrent.ts"
 import { counters } from "../kinds/counters.ts"
@@ -15,14 +14,13 @@ import { traceMark } from "../Trace.ts"
 import { Hang, Program } from "./Program.ts"
 
 const programs = { concurrent, counters, deploys, loops, queues, references, rows }
-const [checkout, previous, ...cases] = process.argv.slice(2)
+const [checkout, ...cases] = process.argv.slice(2)
 const release = await import(join(checkout, "packages/reefkv/src/index.ts"))
-const names = publicNamesOf(previous)
 
 let cpuBeforeMs = 0
 for (const name of cases) {
   const { kind, library, number } = parseCase(name)
-  const program = new Program(name, number, release, (one) => names.has(one))
+  const program = new Program(name, number, release)
   let hangs = false
   try {
     await programs[kind](program, await loadLibrary(library, program.reefkv))
