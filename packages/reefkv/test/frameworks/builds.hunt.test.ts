@@ -1,23 +1,42 @@
-/** The recipes of release 0.12 with the other bundler, in development, and installed from git. */
+/** The guide's recipes in pinned frameworks without their templates: against its advice on bundling, and installed from git. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import { writeRepository } from "../installable.ts"
-import { allParts, makeMailServer } from "./checks.ts"
-import { nextFiles, nuxtFiles, partsOfCopies, svelteKitFiles, works } from "./recipes.ts"
+import { applicationFiles, build, survivesEdits, works } from "./application.ts"
+import { allParts, expectClosed, makeMailServer, newDirectory, partsOf, probeRoute } from "./checks.ts"
+import { showsPage } from "./nextTemplate.ts"
 import { buildTimeoutMs, call, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
 const slow = (name: string, body: () => Promise<void>) => test(name, body, buildTimeoutMs)
 
-/** Builds the standalone server, and runs it without the application's folder. */
-const worksAlone = async (workshop: Workshop, settings: object, flags: ReadonlyArray<string>, parts = allParts) => {
-  workshop.begin({ ...nextFiles, ...nextConfig({ output: "standalone", ...settings }), "old.db/data.db": "private" })
-  expect(await workshop.build([next, "build", ...flags])).not.toMatch(/warning/i)
+const asksForExternal = expect.stringContaining('serverExternalPackages: ["reefkv"]')
+
+/** Builds the standalone server without `serverExternalPackages`, and runs it without the application's folder. */
+const worksBundled = async (workshop: Workshop, flags: ReadonlyArray<string>, missingParts: object = {}) => {
+  const { "next.config.ts": _, ...files } = applicationFiles("Next.js", "lib")
+  workshop.begin({
+    ...files,
+    ...nextConfig({ output: "standalone" }),
+    "app/layout.tsx": "export default ({ children }: React.PropsWithChildren) => <html><body>{children}</body></html>",
+    "app/api/probe/route.js": probeRoute("../../../lib"),
+    "old.db/data.db": "private"
+  })
+  expect(await build(workshop, [next, "build", ...flags])).not.toMatch(/warning/i)
   const shipped = workshop.ship(".next/standalone")
   expect(readdirSync(shipped).sort()).toEqual([".next", "node_modules", "package.json", "server.js"])
   workshop.begin()
-  await works(workshop, [join(shipped, "server.js")], parts)
+  using mail = makeMailServer()
+  const env = { DATA_DIR: newDirectory(workshop), MAIL_URL: mail.url }
+  const server = await workshop.serve([join(shipped, "server.js")], env)
+  await call(server, "/api/users", { email: "ada@x.org", name: "Ada" })
+  expect(await awaitCondition("the mail", () => mail.received[0])).toBe("ada@x.org")
+  await showsPage(server)
+  // A route has another copy of the package than the one that opened the database, so SQL is refused.
+  expect(await partsOf(workshop, server)).toEqual({ ...allParts, sql: asksForExternal, ...missingParts })
+  server.process.signal("SIGTERM")
+  await expectClosed(server)
 }
 
 /** Opens its directory whenever it is evaluated. */
@@ -36,19 +55,10 @@ describe.skipIf(!canInstall)("from the tarball (on Linux x64)", () => {
   afterEach(() => workshop.stopAll(), buildTimeoutMs)
   afterAll(() => workshop.remove(), buildTimeoutMs)
 
-  slow("Next.js with webpack ships no threads and no library for locks, and says what a node and SQL need", () => {
-    const node = expect.stringContaining('serverExternalPackages: ["reefkv"]')
-    return worksAlone(workshop, {}, ["--webpack"], {
-      ...allParts,
-      hasLocks: false,
-      thread: "none was started",
-      node,
-      sql: node
-    })
-  })
+  slow("Next.js with Turbopack ships all parts, and says what SQL needs", () => worksBundled(workshop, []))
 
-  slow("Next.js with webpack and the package as an external", () =>
-    worksAlone(workshop, { serverExternalPackages: ["reefkv"] }, ["--webpack"])
+  slow("Next.js with webpack ships no threads and no library for locks, and says what a node and SQL need", () =>
+    worksBundled(workshop, ["--webpack"], { hasLocks: false, thread: "none was started", node: asksForExternal })
   )
 
   slow("Next.js: the build of an edge route fails, and says what to do", async () => {
@@ -72,30 +82,18 @@ describe.skipIf(!canInstall)("from the tarball (on Linux x64)", () => {
     }
   })
 
-  for (const [name, files, command] of [
-    ["Next.js", { ...nextFiles, ...nextConfig() }, next],
-    ["Nuxt", nuxtFiles, "node_modules/.bin/nuxt"],
-    ["SvelteKit", svelteKitFiles, "node_modules/.bin/vite"]
-  ] as const) {
-    slow(`${name} in development: after a change of the schema the data is there, and each job runs once`, async () => {
-      using mail = makeMailServer()
-      workshop.begin(files)
-      const server = await workshop.serve([command, "dev"], { MAIL_URL: mail.url })
-      const find = async () => (await call(server, "/api/users?email=ada@x.org")).user
-      await awaitCondition("the server answers", async () => (await find()) ?? null, buildTimeoutMs)
-      await call(server, "/api/users", { email: "ada@x.org", name: "Ada" })
-      await awaitCondition("the first mail", () => mail.received[0])
-
-      const [path = "", text = ""] = Object.entries(files).find(([, text]) => text.startsWith("// database.ts")) ?? []
-      workshop.write({ [path]: text.replace("name: z.string()", 'name: z.string(), plan: z.string().default("free")') })
-      await awaitCondition("the module is loaded", async () => (await find()).plan, buildTimeoutMs)
-      expect(await find()).toEqual({ name: "Ada", plan: "free" })
-      await call(server, "/api/users", { email: "bob@x.org", name: "Bob" })
-      await awaitCondition("the second mail", () => mail.received[1])
-      await server.process.stop()
-      expect(mail.received).toEqual(["ada@x.org", "bob@x.org"])
+  // The other test of Nuxt needs GitHub for its template.
+  slow("Nuxt, built and in development", async () => {
+    const nuxt = "node_modules/.bin/nuxt"
+    workshop.begin({
+      ...applicationFiles("Nuxt", "server/utils"),
+      "nuxt.config.ts": "export default { devtools: { enabled: false } }",
+      "server/api/probe.js": "export default defineEventHandler(async (event) => probe(await readBody(event)))"
     })
-  }
+    await build(workshop, [nuxt, "build"])
+    await works(workshop, [join(workshop.ship(".output"), "server/index.mjs")])
+    await survivesEdits(workshop, [nuxt, "dev"], "server/utils")
+  })
 })
 
 describe.skipIf(!canInstall)("from git (on Linux x64)", () => {
@@ -111,6 +109,6 @@ describe.skipIf(!canInstall)("from git (on Linux x64)", () => {
     const server = await workshop.serve([next, "start"])
     expect(await call(server, "/count", {})).toEqual({ version: 1, visits: 1 })
     await server.process.stop()
-    await worksAlone(workshop, {}, [], partsOfCopies)
+    await worksBundled(workshop, [])
   })
 })

@@ -11,8 +11,8 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import { newDirectory } from "./checks.ts"
+import { chapterFiles } from "./guide.ts"
 import { ask, checkUser, type Instance, Load, limit, windowMs } from "./Load.ts"
-import { filesOf } from "./recipes.ts"
 import { buildTimeoutMs, canInstall, type Files, next, nextConfig, Workshop } from "./Workshop.ts"
 
 /** A phase lasts until both have happened. */
@@ -20,11 +20,11 @@ const phase = { requests: 300, occurrences: 3 }
 
 const source = (name: string): string => readFileSync(join(import.meta.dir, "deployed", name), "utf8")
 
-/** The application starts and stops as the guide of release 0.12 says. */
+/** The application starts and stops as the guide says. */
 const application = (version: number): Files => ({
   ...nextConfig({ output: "standalone" }),
-  "instrumentation.ts": filesOf("Next.js")["instrumentation.ts"],
-  "lib/lifetime.ts": filesOf("Next.js")["lib/lifetime.ts"],
+  "instrumentation.ts": chapterFiles("Next.js")["instrumentation.ts"],
+  "lib/lifetime.ts": chapterFiles("Next.js")["lib/lifetime.ts"],
   "lib/database.js": source("database.js"),
   "lib/users.js": source(`users${version}.js`),
   "app/api/route.js": source("route.js")

@@ -6,14 +6,12 @@ import type { Files } from "./Workshop.ts"
 const page = readFileSync(join(import.meta.dir, "../../../../docs/guide/frameworks.md"), "utf8")
 
 /** Returns the blocks of a chapter. The first line of a block names its file. */
-export const filesIn = (guide: string, chapter: string): Files => {
-  const text = guide.split(`\n## ${chapter}\n`)[1]?.split("\n## ")[0]
+export const chapterFiles = (chapter: string): Files => {
+  const text = page.split(`\n## ${chapter}\n`)[1]?.split("\n## ")[0]
   if (text === undefined) throw new Error(`the guide has no chapter ${chapter}`)
   const blocks = text.matchAll(/^```\w+\n(\/\/ (\S+)\n.*?)^```$/gms)
   return Object.fromEntries(Array.from(blocks, ([, block, path]) => [path, block]))
 }
-
-export const chapterFiles = (chapter: string): Files => filesIn(page, chapter)
 
 /** Like `replace`, but fails if the text has no match. */
 export const edited = (text: string, old: string | RegExp, replacement: string): string => {

@@ -23,6 +23,9 @@ export const start = async () => {
   })
 }
 
+/** The test removes a server from the load before it stops it, so there is nothing to drain. */
+export const drainOnSignal = (then) => process.once("SIGTERM", then)
+
 export const stop = async () => {
   await consumer.stop()
   await (await database()).close()
