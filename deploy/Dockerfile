@@ -3,14 +3,14 @@
 # Without arguments, a container runs a whole cluster for development and CI:
 #   docker run --rm --publish 127.0.0.1:2379:2379 --publish 127.0.0.1:20160:20160 reefkv
 # With arguments, it runs that command: `node …`, `scheduler …`, `store …` or `ctl …`. See compose.yaml.
-FROM node:24-bookworm-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /reefkv
 COPY . .
 RUN npm install --global --allow-scripts=bun "$(node -p 'require("./package.json").packageManager')" \
   && bun install --frozen-lockfile \
   && bun run executable "linux-$(node -p process.arch)" out/reefkv
 
-FROM debian:bookworm-slim
+FROM debian:trixie-slim
 # A new volume gets the owner of the folder that it covers. Other folders for data must belong to user 10001.
 RUN useradd --uid 10001 --home-dir /var/lib/reefkv reefkv \
   && install --directory --owner reefkv --group reefkv /var/lib/reefkv

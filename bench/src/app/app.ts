@@ -65,7 +65,7 @@ const withoutMissing = (plans: ReadonlyArray<Plan>): ReadonlyArray<Plan> => {
 const findNode = (given: string | undefined): string => {
   const node = given === undefined ? sized(nodeOnPath()[0], process.execPath) : Bun.which(given)
   if (typeof node === "string") return node
-  throw new Error(given === undefined ? "app needs Node 22.18 or later on the PATH" : `--node: ${given} is no program`)
+  throw new Error(given === undefined ? "app needs Node 26 or later on the PATH" : `--node: ${given} is no program`)
 }
 
 const prepare = async (

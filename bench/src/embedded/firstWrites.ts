@@ -33,8 +33,6 @@ interface Subject {
 }
 
 /** The first Node that runs TypeScript by itself, as the program of `bench burst` is. */
-const oldestNode = [22, 18] as const
-
 const versionOf = (path: string): string => Bun.spawnSync([path, "--version"]).stdout.toString().trim()
 
 /** The Node on PATH, if it can run the program. */
@@ -42,8 +40,7 @@ export const nodeOnPath = (): ReadonlyArray<string> => {
   const path = Bun.which("node")
   // A tiny run imports the sources, on Bun.
   if (path === null || isTiny) return []
-  const [major = 0, minor = 0] = versionOf(path).slice(1).split(".").map(Number)
-  return major > oldestNode[0] || (major === oldestNode[0] && minor >= oldestNode[1]) ? [path] : []
+  return Bun.semver.satisfies(versionOf(path), ">=26") ? [path] : []
 }
 
 export const runtimeName = (path: string): string =>

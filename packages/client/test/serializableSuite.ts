@@ -6,7 +6,6 @@ import type { Opened } from "./kvSuite.ts"
 
 const serializable = { isolation: "serializable" } as const
 
-/** `expect().rejects` waits in a nested event loop, in which a connection that has just delivered an answer gets no more. */
 const failureOf = (call) =>
   call.then(
     () => expect.unreachable(),

@@ -14,10 +14,7 @@ export const until = async (isTrue) => {
   while (!(await isTrue())) await Bun.sleep(2)
 }
 
-/**
- * The error of a call, for concurrent tests. Bun's `expect(call).rejects` waits in a nested event loop, in which the pipes of the
- * other tests can lose an event and then stay unread.
- */
+/** The error of a call. */
 export const errorOf = (call) =>
   call.then(
     () => Promise.reject(new Error("the call has not failed")),

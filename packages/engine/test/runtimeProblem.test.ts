@@ -1,18 +1,16 @@
 import { expect, test } from "bun:test"
 import { runtimeProblem } from "../src/index.ts"
 
-test("a Node without version 10 of Node-API is refused, also if it is a Node 22", () => {
-  expect(runtimeProblem({ node: "20.20.2", napi: "9" })).toEndWith("this is Node 20.20.2")
-  expect(runtimeProblem({ node: "22.12.0", napi: "9" })).toContain("needs Node 22.14")
-  expect(runtimeProblem({ node: "22.14.0", napi: "10" })).toBeUndefined()
-  expect(runtimeProblem({ node: "22.0.0", napi: "8", deno: "2.0.0" })).toBeUndefined()
+test("Node, Deno and this runtime are accepted", () => {
+  expect(runtimeProblem({ node: "26.0.0" })).toBeUndefined()
+  expect(runtimeProblem({ node: "22.0.0", deno: "2.0.0" })).toBeUndefined()
   expect(runtimeProblem()).toBeUndefined()
 })
 
 test.each(["0.8.1", "1.3.14", "1.4.0", "1.4.0-canary.7"])(
   "Bun %s is refused with the oldest version that works",
   (bun) => {
-    expect(runtimeProblem({ bun, napi: "10" })).toEndWith(`needs Bun 1.4.1 or later; this is Bun ${bun}`)
+    expect(runtimeProblem({ bun })).toEndWith(`needs Bun 1.4.1 or later; this is Bun ${bun}`)
   }
 )
 

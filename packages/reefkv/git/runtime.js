@@ -8,9 +8,9 @@
  * when their functions come from here.
  */
 
-/** For a Node that cannot even load the package. */
+/** For a Node that cannot even load the package, and so cannot reach `whyNodeIsTooOld`. A test compares the two messages. */
 export const refuseNode = () => {
-  throw new Error(`reefkv needs Node 22.14, 23.6 or later, or Bun; this is Node ${process.versions.node}`)
+  throw new Error(`reefkv needs Node 26 or later, Bun or Deno; this is Node ${process.versions.node}`)
 }
 
 export const builtin = (name) => (process.getBuiltinModule ?? refuseNode)(name)

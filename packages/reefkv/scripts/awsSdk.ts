@@ -24,7 +24,7 @@ export const writeAwsSdk = async (target: string): Promise<void> => {
     bundle: true,
     platform: "node",
     format: "cjs",
-    target: "node22",
+    target: "node26",
     // Unused code can be left out only of the SDK's ES modules.
     mainFields: ["module", "main"],
     conditions: ["module"],

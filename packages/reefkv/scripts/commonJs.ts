@@ -59,7 +59,7 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
     const linked = source.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
     const { code } = await transform(entries.includes(name) ? linked : withSharedHelper(linked), {
       format: "cjs",
-      target: "node22",
+      target: "node26",
       supported: { "dynamic-import": false },
       define: { "import.meta.url": "undefined" },
       // With their names the copies would be almost half of the package.

@@ -17,11 +17,10 @@ const v8Flags = [
   // The steps of a full collection are paced by that speed too.
   "--no-incremental-marking",
   "--random-seed=1",
-  "--hash-seed=1"
+  "--hash-seed=1",
+  // Without it, 64 MB of buffers start a full collection, which two builds reach in different rows.
+  "--external-memory-accounted-in-global-limit"
 ]
-
-/** Without it, 64 MB of buffers start a full collection, which two builds reach in different rows. Node 22 may lack it. */
-const buffersFlag = "--external-memory-accounted-in-global-limit"
 
 /** Freed memory stays in the process, because the cost of getting it back varies widely. */
 export const steadyEnvironment = { MALLOC_TRIM_THRESHOLD_: String(2 ** 30) } as const
@@ -29,11 +28,9 @@ export const steadyEnvironment = { MALLOC_TRIM_THRESHOLD_: String(2 ** 30) } as 
 /** The command for all sides of a run. They share one core, because two cores can differ in speed. */
 export const steadyNode = (node: ReadonlyArray<string>): ReadonlyArray<string> => {
   if (isTiny) return node
-  const runsOnV8 = (command: ReadonlyArray<string>) =>
-    String(Bun.spawnSync([...command, "-p", "typeof Bun"]).stdout).trim() === "undefined"
-  const plain = [...node, ...v8Flags]
-  const command = [[...plain, buffersFlag], plain].find(runsOnV8)
-  if (command === undefined) throw new Error(`--paired needs Node, but ${node[0]} does not take V8's flags`)
+  const command = [...node, ...v8Flags]
+  if (String(Bun.spawnSync([...command, "-p", "typeof Bun"]).stdout).trim() !== "undefined")
+    throw new Error(`--paired needs Node, but ${node[0]} does not take V8's flags`)
   if (Bun.which("taskset") !== null) return ["taskset", "-c", String(currentCore()), ...command]
   console.error("taskset is not on the PATH, so the versions run on any core; expect more noise")
   return command

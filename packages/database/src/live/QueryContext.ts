@@ -18,9 +18,7 @@ export class QueryContext {
   }
 
   leave(run: object): void {
-    // Disable the storage when no query runs. Before version 24, Node makes every promise of the process slower while
-    // an AsyncLocalStorage is enabled.
-    if (this.running.delete(run) && this.running.size === 0) this.storage?.disable()
+    this.running.delete(run)
   }
 
   /** Wraps `call` so that it first runs `checkOutside`. */

@@ -15,10 +15,7 @@ export interface CallingJob {
 }
 
 interface Shared {
-  /**
-   * Holds the current job. It is created only for the first job with a timeout or an id, because before Node 24 an
-   * AsyncLocalStorage slows down all promises.
-   */
+  /** Holds the current job. It is created on first use, because a browser has no AsyncLocalStorage. */
   context?: AsyncLocalStorage<CallingJob | undefined>
 }
 

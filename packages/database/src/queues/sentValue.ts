@@ -19,10 +19,7 @@ export interface Origin {
   readonly stored: unknown
 }
 
-/**
- * Holds the message of the current job. It is created only for the first message that needs it, because before Node 24
- * an AsyncLocalStorage slows down all promises.
- */
+/** Holds the message of the current job. It is created on first use, because a browser has no AsyncLocalStorage. */
 let handled: AsyncLocalStorage<Origin | undefined> | undefined
 
 /**

@@ -88,7 +88,7 @@ test("a transaction that only reads ends beside a loop of microtasks", async () 
   expect(hasEnded).toBe(true)
 })
 
-test("a transaction ends in the nested event loop in which Bun's matchers wait", async () => {
+test("a transaction ends while a matcher of Bun waits for it", async () => {
   const add = () => db.transaction((tx) => tx.in(items).update([-1, 0], (n) => n + 1))
   await add()
   await expect(add()).resolves.toBe(2)

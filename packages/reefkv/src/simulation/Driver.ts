@@ -101,13 +101,8 @@ export class Driver {
   }
 
   /** Calls `run` in the simulation's async context. All steps must be made inside `run`. */
-  async within(run: () => Promise<void>): Promise<void> {
-    try {
-      await this.context.run(true, run)
-    } finally {
-      // Before version 24, Node makes every promise slower while an AsyncLocalStorage is enabled.
-      this.context.disable()
-    }
+  within(run: () => Promise<void>): Promise<void> {
+    return this.context.run(true, run)
   }
 
   enter(running: Running): void {

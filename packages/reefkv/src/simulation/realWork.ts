@@ -37,12 +37,6 @@ const withSyncTwin = (holder: object | undefined, label: string, others: Readonl
 /** Whether a Blob is in memory, and not a file. `Bun.file` returns a Blob with a name. */
 const isInMemory = (blob: unknown): boolean => blob instanceof File || at(blob as Blob, "name") === undefined
 
-/**
- * Detects a read by Node's module loader, which must be allowed. Node 22 reads the source of a dynamic import with the
- * public `readFile`, and would cache an error for ever.
- */
-const isLoadingModule = (): boolean => /\bgetSource \(node:internal\/modules\//.test(new Error().stack ?? "")
-
 const makeTable = (): ReadonlyArray<Row> => {
   const bun = at(globalThis, "Bun")
   const deno = at(globalThis, "Deno")
@@ -59,7 +53,7 @@ const makeTable = (): ReadonlyArray<Row> => {
     matching(builtin("node:dns", "Resolver", "prototype"), queries, "* of node:dns"),
     matching(builtin("node:dns/promises"), queries, "* of node:dns/promises"),
     matching(builtin("node:dns/promises", "Resolver", "prototype"), queries, "* of node:dns/promises"),
-    [files, methodsOf(files), "* of node:fs/promises", isLoadingModule],
+    [files, methodsOf(files), "* of node:fs/promises"],
     [builtin("node:fs", "realpath"), ["native"], "realpath.* of node:fs"],
     [fs, ofFs.filter((name) => !outputFunctions.includes(name)), "* of node:fs"],
     withSyncTwin(builtin("node:child_process"), "* of node:child_process", ["fork"]),

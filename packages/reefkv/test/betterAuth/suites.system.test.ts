@@ -1,6 +1,6 @@
 /** Runs better-auth's published adapter suites in vitest, which they need, with the package installed from its tarball. */
 import { afterAll, expect, test } from "bun:test"
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import manifest from "../../package.json" with { type: "json" }
@@ -22,16 +22,7 @@ test(
     cpSync(join(import.meta.dir, "suites"), user, { recursive: true })
     run([process.execPath, "install", "--frozen-lockfile"], user)
     run([process.execPath, "add", writeTarball(root)], user)
-    // The machine's Node can be too old for vitest and for the package. Only Linux x64 installs this one.
-    const pinned = join(user, "node_modules/node24/bin/node")
-    const vitest = [
-      existsSync(pinned) ? pinned : "node",
-      "node_modules/vitest/vitest.mjs",
-      "run",
-      "--silent",
-      "--reporter=dot",
-      "--reporter=json"
-    ]
+    const vitest = ["node", "node_modules/vitest/vitest.mjs", "run", "--silent", "--reporter=dot", "--reporter=json"]
     const { exitCode, stderr } = Bun.spawnSync([...vitest, "--outputFile=report.json"], {
       cwd: user,
       env: { ...process.env, BETTER_AUTH_TELEMETRY: "0", NO_COLOR: "1" }

@@ -18,7 +18,6 @@ export interface InstanceOptions {
   readonly name: string
   /** The folder of the installed application. */
   readonly app: string
-  readonly node: string
   readonly directory: string
   readonly address: string
   readonly cluster: ClusterOptions
@@ -43,11 +42,11 @@ export class Instance {
 
   /** Like a service manager, starts the program again if it exits before it is ready. */
   async start(): Promise<void> {
-    const { address, app, cluster, directory, node } = this.options
+    const { address, app, cluster, directory } = this.options
     const args = [join(app, "server.mjs"), JSON.stringify({ address, cluster, directory })]
     for (let starts = 0; starts < startsMax; starts++) {
       say(`starting ${this.name}`)
-      const process = spawnProcess({ name: this.name, main: node, args })
+      const process = spawnProcess({ name: this.name, main: Bun.which("node"), args })
       this.process = process
       this.group.add(process.pid)
       this.observed = this.observe(process)
@@ -102,7 +101,7 @@ export class Instance {
   private async observe(process: RealProcess): Promise<void> {
     const { directory, report } = this.options
     let before = { atMs: process.startedMs, cpuMs: 0 }
-    for (let next = 0, hasEnded = false; !hasEnded; ) {
+    for (let next = 0, hasEnded = false; !hasEnded;) {
       hasEnded = (await Promise.race([process.ended, Bun.sleep(sampleEveryMs)])) !== undefined
       for (; next < process.lines.length; next++) {
         const { from, text } = process.lines[next]!

@@ -1,5 +1,5 @@
 /** Installs the application with its certificates and rows, and observes the cluster of its three instances. */
-import { cpSync, existsSync, readFileSync } from "node:fs"
+import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/process/testing"
 import { run, writeTarball } from "../installable.ts"
@@ -29,15 +29,12 @@ export class Site {
     cpSync(join(import.meta.dir, "app"), app, { recursive: true })
     run([process.execPath, "install", "--frozen-lockfile"], app)
     run([process.execPath, "add", tarball ?? writeTarball(folder)], app)
-    // Only Linux x64 installs the pinned Node.
-    const pinned = join(app, "node_modules/node24/bin/node")
-    const node = existsSync(pinned) ? pinned : "node"
-    const reefkv = (...args: Array<string>) => run([node, "node_modules/reefkv/reefkv.js", ...args], app).trim()
+    const reefkv = (...args: Array<string>) => run(["node", "node_modules/reefkv/reefkv.js", ...args], app).trim()
     reefkv("ctl", "certs", "certs", "--hosts", "127.0.0.1")
     const pem = (name: string) => readFileSync(join(app, "certs", `${name}.pem`), "utf8")
     this.tls = { ca: pem("ca"), cert: pem("client"), key: pem("client-key") }
-    say(`loading ${rows} rows with ${reefkv("--version")} on Node ${run([node, "--version"], app).trim()}`)
-    run([node, "load.mjs", join(folder, names[0]!), String(rows)], app)
+    say(`loading ${rows} rows with ${reefkv("--version")} on Node ${run(["node", "--version"], app).trim()}`)
+    run(["node", "load.mjs", join(folder, names[0]!), String(rows)], app)
 
     const tls = { ca: `${app}/certs/ca.pem`, cert: `${app}/certs/server.pem`, key: `${app}/certs/server-key.pem` }
     const peers = addresses.slice(0, names.length)
@@ -49,7 +46,6 @@ export class Site {
       return new Instance({
         name,
         app,
-        node,
         address,
         cluster,
         directory: join(folder, name),

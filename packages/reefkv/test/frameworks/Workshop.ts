@@ -4,11 +4,11 @@
  */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { delimiter, dirname, join } from "node:path"
+import { dirname, join } from "node:path"
 import { freeAddresses, type RealProcess, spawnProcess } from "@reefkv/process/testing"
 import { run, writeTarball } from "../installable.ts"
 
-/** `package.json` has a Node for this system only. */
+/** The builds are tested only on this system. */
 export const canInstall = process.platform === "linux" && process.arch === "x64"
 /** Builds run at a low priority beside other tests. */
 export const buildTimeoutMs = 900_000
@@ -43,7 +43,6 @@ export class Workshop {
   readonly root = mkdtempSync(join(tmpdir(), "reefkv-frameworks-"))
   /** The application that has the installation. */
   folder = join(this.root, "installed")
-  private readonly node = join(this.root, "bin/node")
   private readonly processes: Array<RealProcess> = []
 
   /** `install` gives the arguments of `bun add`. It gets a folder for the package. `pins` has the lock file. */
@@ -52,8 +51,6 @@ export class Workshop {
       for (const name of ["package.json", "bun.lock"]) cpSync(join(pins, name), join(this.folder, name))
       run([process.execPath, "install", "--frozen-lockfile"], this.folder)
       run([process.execPath, "add", ...install(this.root)], this.folder)
-      mkdirSync(dirname(this.node))
-      renameSync(join(this.folder, "node_modules/node24/bin/node"), this.node)
     } catch (error) {
       rmSync(this.root, { recursive: true, force: true })
       throw error
@@ -93,14 +90,13 @@ export class Workshop {
 
   /** Starts Node with these arguments. */
   spawn(args: ReadonlyArray<string>, env: Record<string, string> = {}): RealProcess {
-    const PATH = `${dirname(this.node)}${delimiter}${process.env["PATH"]}`
     const child = spawnProcess({
       name: args.join(" "),
-      main: this.node,
+      main: Bun.which("node"),
       args,
       cwd: this.folder,
       // Generators remember their answers in the user's settings.
-      env: { ...offline, NO_COLOR: "1", PATH, XDG_CONFIG_HOME: join(this.root, "settings"), ...env }
+      env: { ...offline, NO_COLOR: "1", XDG_CONFIG_HOME: join(this.root, "settings"), ...env }
     })
     this.processes.push(child)
     return child

@@ -69,7 +69,6 @@ test(
       const named = (name: string) => collection(name, { key: [Number], value: unchecked<string>() })
       await db.in(named("users")).put([1], "Ada")
       expect(await db.in(named("users")).get(1)).toBe("Ada")
-      // Not `rejects`: its nested event loop holds up the call for seconds.
       const denied = await db
         .in(named("others"))
         .put([1], "Ada")

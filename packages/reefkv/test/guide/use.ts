@@ -1,6 +1,5 @@
 /** Reads docs/guide/use.md on a machine of its own, with the package in ~/shop; guides.system.test.ts starts it there. */
 import { expect, test } from "bun:test"
-import { mkdirSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
 import { Reader } from "./Reader.ts"
@@ -13,11 +12,6 @@ test(
     const shop = join(homedir(), "shop")
     // Its server ends with the machine: a signal would only reach `npx`.
     const guide = new Reader("use.md", shop)
-    // The Node on this machine can be too old for the package. Bun takes its place if it is called so.
-    const programs = join(homedir(), "programs")
-    mkdirSync(programs)
-    symlinkSync(process.execPath, join(programs, "node"))
-    await guide.runCommands(`export PATH="${programs}:$PATH"`)
     for (const chapter of ["Embed it", "Use a cluster"]) {
       for (const { language, text } of guide.blocks(chapter)) {
         if (language === "sh") {

@@ -53,25 +53,23 @@ const bundleAndRun = async (user, platform) => {
 }
 
 /** Returns what the first program wrote to its standard error. */
-const installAndUse = async (name, hasSqlite, command) => {
+const installAndUse = async (name, command) => {
   const user = join(root, name)
   mkdirSync(user)
   writeFileSync(join(user, "package.json"), '{ "type": "module" }')
   writeFileSync(join(user, "app.js"), program)
   await run(user, ...wordsOf(command).map((word) => (word.startsWith("git+") ? url : word)))
-  const app = [process.execPath, "app.js", hasSqlite ? "app.db" : ":memory:"]
+  const app = [process.execPath, "app.js", "app.db"]
   expect(await bundleAndRun(user, "browser")).toContain("error: reefkv runs on a server")
   if (name === "bun")
     expect(await bundleAndRun(user, "node")).toContain("error: reefkv was installed from git and bundled before")
   const first = await run(user, ...app)
   expect(first.out).toBe("0n 1n function function\n")
-  expect(await run(user, ...app)).toEqual({ out: `${hasSqlite ? "1n 2n" : "0n 1n"} function function\n`, err: "" })
+  expect(await run(user, ...app)).toEqual({ out: "1n 2n function function\n", err: "" })
   expect(await bundleAndRun(user, "node")).toBe("0n 1n function function\n")
 
-  if (hasSqlite) {
-    copyFileSync(join(import.meta.dir, "../runtimes/sql.mjs"), join(user, "sql.mjs"))
-    expect((await run(user, process.execPath, "sql.mjs")).out).toBe("2 9007199254740993\n")
-  }
+  copyFileSync(join(import.meta.dir, "../runtimes/sql.mjs"), join(user, "sql.mjs"))
+  expect((await run(user, process.execPath, "sql.mjs")).out).toBe("2 9007199254740993\n")
 
   const page = 'console.log((await fetch("http://" + process.env.REEFKV_PD + "/dashboard/")).status)'
   const start = [process.execPath, "node_modules/.bin/reefkv", "start", "--port", "0"]
@@ -88,28 +86,19 @@ const installAndUse = async (name, hasSqlite, command) => {
 
 test.concurrent.skipIf(Bun.which("npm") === null)(
   "npm builds the package while it installs it",
-  async () => {
-    // npm leaves out better-sqlite3, as it does for the tarball, if its own Node is too old for it.
-    const hasSqlite = Bun.semver.satisfies(
-      (await run(root, "node", "-p", "process.versions.node")).out.trim(),
-      ">=22.14"
-    )
-    expect(await installAndUse("npm", hasSqlite, `${gitInstalls.npm} --no-audit --no-fund`)).toBe("")
-  },
+  async () => expect(await installAndUse("npm", `${gitInstalls.npm} --no-audit --no-fund`)).toBe(""),
   installTimeoutMs
 )
 
 test.concurrent(
   "with --trust, Bun builds the package while it installs it",
-  async () => expect(await installAndUse("trusted", true, gitInstalls.bun)).toBe(""),
+  async () => expect(await installAndUse("trusted", gitInstalls.bun)).toBe(""),
   installTimeoutMs
 )
 
 test.concurrent(
   "Bun runs no script of a dependency, so the first import builds the package and says so",
   async () =>
-    expect(await installAndUse("bun", true, gitInstalls.bun.replace(" --trust", ""))).toContain(
-      "building the package, once"
-    ),
+    expect(await installAndUse("bun", gitInstalls.bun.replace(" --trust", ""))).toContain("building the package, once"),
   installTimeoutMs
 )

@@ -34,7 +34,7 @@ import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
 import { runExample } from "../readmeCommands.ts"
 
-const oldestNode = 22
+const oldestNode = 26
 const answerTimeoutMs = scaled(30_000)
 const installTimeoutMs = 180_000
 const packageBytesMax = 10_500_000
@@ -64,9 +64,9 @@ const present = (paths: ReadonlyArray<string | null | undefined>) =>
 const nodes = present([
   Bun.which("node"),
   ...(process.env["TEST_NODES"] ?? "").split(delimiter),
-  ...(hasTools ? [tool("node22/bin/node"), tool("node24/bin/node")] : [])
+  hasTools ? tool("node22/bin/node") : undefined
 ])
-const isOld = (version: string): boolean => !Bun.semver.satisfies(version, `^${oldestNode}.14.0 || >=23.6.0`)
+const isOld = (version: string): boolean => !Bun.semver.satisfies(version, `>=${oldestNode}`)
 const supportedNodes = nodes.filter(({ version }) => !isOld(version))
 const denos = present([Bun.which("deno"), hasTools ? tool("deno/deno") : undefined])
 
@@ -170,7 +170,7 @@ const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> =
 test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)
 for (const { path, version } of nodes) {
   if (isOld(version)) {
-    test(`Node ${version} is too old for files, and the error says so`, async () => {
+    test(`Node ${version} is too old, and the error says so`, async () => {
       const child = Bun.spawn([path, "program.mjs", "create", "unused"], { cwd: user, stderr: "pipe" })
       expect(await new Response(child.stderr).text()).toContain(`needs Node ${oldestNode}`)
       expect(await child.exited).toBe(1)
@@ -186,7 +186,7 @@ for (const { path, version } of nodes) {
     })
   } else test(`Node ${version}`, () => works([path]), installTimeoutMs)
 }
-for (const { path, version } of nodes.filter((node) => Bun.semver.satisfies(node.version, "^22.18.0 || >=23.6.0"))) {
+for (const { path, version } of supportedNodes) {
   test(
     `Node ${version} runs the README's example in a project without "type": "module"`,
     () => {
@@ -282,7 +282,6 @@ test("the command line has the processes of a cluster, the dashboard, and the co
   }
 })
 
-/** As JavaScript, which every Node can import. */
 const copyExampleEngine = (): void => {
   const source = readFileSync(join(import.meta.dir, "../../../../examples/engine/logEngine.ts"), "utf8")
   writeFileSync(join(user, "logEngine.mjs"), new Bun.Transpiler({ loader: "ts" }).transformSync(source))
@@ -305,7 +304,7 @@ test(
     expect(outputIn("bun:test", process.execPath, "test", `--timeout=${answerTimeoutMs}`)).toMatch(
       / \d\d pass\s+0 fail/
     )
-    for (const { path } of nodes.slice(-1))
+    for (const { path } of supportedNodes.slice(-1))
       expect(outputIn("node:test", path, "--test", "--test-reporter=tap")).toMatch(/# pass \d\d\s+# fail 0/)
   },
   installTimeoutMs
@@ -369,17 +368,16 @@ test.skipIf(supportedNodes.length === 0)(
   }
 )
 
-const newNodes = nodes.filter(({ version }) => Bun.semver.satisfies(version, "^22.15.0 || >=23.6.0"))
-const withNewNodes = (name: string, body: (path: string) => unknown) =>
-  test.skipIf(newNodes.length === 0)(
+const withNodes = (name: string, body: (path: string) => unknown) =>
+  test.skipIf(supportedNodes.length === 0)(
     name,
     async () => {
-      for (const { path } of newNodes) await body(path)
+      for (const { path } of supportedNodes) await body(path)
     },
     installTimeoutMs
   )
 
-withNewNodes("a preload runs only in the application's thread, and every thread of the package works", (path) => {
+withNodes("a preload runs only in the application's thread, and every thread of the package works", (path) => {
   const runs = join(mkdtempSync(join(root, "preload-")), "runs")
   for (const name of ["a.mjs", "b.cjs", "c.mjs", "d.cjs"]) {
     const program = `process.getBuiltinModule("node:fs").appendFileSync(${JSON.stringify(runs)}, "${name[0]}")`
@@ -394,7 +392,7 @@ withNewNodes("a preload runs only in the application's thread, and every thread 
   expect([...readFileSync(runs, "utf8")].sort()).toEqual(["a", "b", "c", "d"])
 })
 
-withNewNodes("a preload runs once although the program has replaced process.env", (path) => {
+withNodes("a preload runs once although the program has replaced process.env", (path) => {
   writeFileSync(join(user, "replacedEnv.mjs"), 'process.env = { ...process.env }\nawait import("./threads.mjs")')
   for (const flag of ["--no-deprecation", "--title=user"]) {
     const runs = join(mkdtempSync(join(root, "preload-")), "runs")
@@ -415,7 +413,7 @@ const sourcesOf = (path: string): ReadonlyArray<string> => {
   return sources.filter((_, at) => used.has(at))
 }
 
-withNewNodes("a first write loads little code, and nothing of the continuous backup or of a cluster", (path) => {
+withNodes("a first write loads little code, and nothing of the continuous backup or of a cluster", (path) => {
   const program = `
     const loaded = []
     const load = (url, context, next) => (loaded.push(url), next(url, context))
@@ -434,7 +432,7 @@ withNewNodes("a first write loads little code, and nothing of the continuous bac
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(startBytesMax)
 })
 
-withNewNodes("errors have their names, and stack traces name functions and, with source maps, files", (path) => {
+withNodes("errors have their names, and stack traces name functions and, with source maps, files", (path) => {
   const program = `
     import { collection, open, unchecked } from "reefkv"
     await open({ wrong: 1 }).catch((error) => console.log(error))
@@ -446,11 +444,11 @@ withNewNodes("errors have their names, and stack traces name functions and, with
   expect(run([path, "--enable-source-maps", "errors.mjs"], user)).toMatch(/packages\/reefkv\/src\/open\.ts:\d+/)
 })
 
-withNewNodes("the command line finds the credentials of a role", (path) =>
+withNodes("the command line finds the credentials of a role", (path) =>
   backUpWithRoles([path, join(built, "reefkv.js")], root)
 )
 
-withNewNodes("the command line keeps its compiled code in the user's cache, unless that is turned off", (path) => {
+withNodes("the command line keeps its compiled code in the user's cache, unless that is turned off", (path) => {
   const filesWith = (env) => {
     const caches = mkdtempSync(join(root, "caches-"))
     run([path, join(built, "reefkv.js"), "--version"], user, { XDG_CACHE_HOME: caches, ...env })
@@ -460,7 +458,7 @@ withNewNodes("the command line keeps its compiled code in the user's cache, unle
   expect(filesWith({ NODE_DISABLE_COMPILE_CACHE: "1" })).toBe(0)
 })
 
-withNewNodes("the command line keeps compiled code only in a home directory that exists", (path) => {
+withNodes("the command line keeps compiled code only in a home directory that exists", (path) => {
   const hasCacheIn = (home) => {
     run([path, join(built, "reefkv.js"), "--version"], user, { HOME: home, XDG_CACHE_HOME: "", LOCALAPPDATA: "" })
     return existsSync(join(home, ".cache/reefkv"))
@@ -507,39 +505,38 @@ test("CommonJS", async () => {
 
 const withTools = (name: string, body: () => unknown) =>
   test.skipIf(!hasTools)(`${name} (${whyNoTools})`, async () => void (await body()), installTimeoutMs)
-const node22 = tool("node22/bin/node")
 const esbuild = (...args: ReadonlyArray<string>) =>
   run([tool(".bin/esbuild"), ...args, "--bundle", "--platform=node", "--log-level=error"], user)
 
 withTools("a bundle of esbuild without the SQLite library", () => {
   esbuild("program.mjs", "--format=esm", "--external:better-sqlite3", "--outfile=bundle/program.mjs")
-  return works([node22], "bundle/program.mjs")
+  return works(["node"], "bundle/program.mjs")
 })
 
 withTools("bundles of esbuild with its defaults, as a module and as CommonJS", async () => {
   esbuild("counter.mjs", "--format=esm", "--outfile=bundle/counter.mjs")
   esbuild("counter.mjs", "--format=cjs", "--outfile=bundle/counter.cjs")
   rmSync(join(user, "counter.db"), { recursive: true, force: true })
-  expect(await outputOf([node22], "bundle/counter.mjs")).toBe("start 1\n")
-  expect(await outputOf([node22], "bundle/counter.cjs")).toBe("start 2\n")
+  expect(await outputOf(["node"], "bundle/counter.mjs")).toBe("start 1\n")
+  expect(await outputOf(["node"], "bundle/counter.cjs")).toBe("start 2\n")
 })
 
 withTools("a bundle cannot be a node of a cluster, and the error says what to do", () => {
   esbuild("node.mjs", "--format=esm", "--outfile=bundle/node.mjs")
-  const command = [node22, "bundle/node.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1)]
+  const command = ["node", "bundle/node.mjs", mkdtempSync(join(root, "store-")), ...freeAddresses(1)]
   expect(() => run(command, user)).toThrow(/^KvError: open: .* keep the package reefkv out of the bundle/m)
 })
 
 withTools("SQL works in a bundle that leaves the package out, and otherwise the error says so", async () => {
   esbuild("sql.mjs", "--format=cjs", "--external:reefkv", "--outfile=bundle/sql.cjs")
-  await answersSql([node22], "bundle/sql.cjs")
+  await answersSql(["node"], "bundle/sql.cjs")
   esbuild("sql.mjs", "--format=esm", "--outfile=bundle/sql.mjs")
-  expect(() => run([node22, "bundle/sql.mjs"], user)).toThrow(/^KvError: .* keep the package reefkv out of the bundle/m)
+  expect(() => run(["node", "bundle/sql.mjs"], user)).toThrow(/^KvError: .* keep the package reefkv out of the bundle/m)
 })
 
 withTools("reefkv/drizzle and its declarations work with the oldest drizzle-orm that the guide names", () => {
   checkTypes(tools, "drizzle.ts", { skipLibCheck: true })
-  for (const runtime of [[node22], [tool("deno/deno"), "run", "--allow-all"]])
+  for (const runtime of [["node"], [tool("deno/deno"), "run", "--allow-all"]])
     expect(run([...runtime, "drizzle.ts"], tools)).toBe("9007199254740993 0,255 5\n")
 })
 
@@ -551,7 +548,7 @@ withTools("drizzleOf refuses drizzle-orm 1.0 by name", () => {
   writeFileSync(join(tools, "drizzle1.mjs"), program)
   const flags = ["--bundle", "--platform=node", "--format=esm", "--log-level=error", "--alias:drizzle-orm=drizzle1"]
   run([tool(".bin/esbuild"), "drizzle1.mjs", ...flags, "--outfile=bundle/drizzle1.mjs"], tools)
-  expect(() => run([node22, "bundle/drizzle1.mjs"], tools)).toThrow(/^KvError: drizzleOf: drizzle-orm 1.0 is not/m)
+  expect(() => run(["node", "bundle/drizzle1.mjs"], tools)).toThrow(/^KvError: drizzleOf: drizzle-orm 1.0 is not/m)
 })
 
 withTools("Bun 1.3 runs a database in memory and connects, and is refused for all that needs SQLite", async () => {
@@ -568,22 +565,22 @@ withTools("each entry can be bundled for a browser or an edge runtime, and says 
     writeFileSync(join(user, "client.mjs"), `import { any } from "${join("reefkv", entry)}"\nconsole.log(any)`)
     for (const target of ["--platform=browser", "--conditions=edge-light"]) {
       run([tool(".bin/esbuild"), "client.mjs", "--bundle", target, "--outfile=bundle/client.js"], user)
-      expect(() => run([node22, "bundle/client.js"], user)).toThrow(/^Error: reefkv runs on a server/m)
+      expect(() => run(["node", "bundle/client.js"], user)).toThrow(/^Error: reefkv runs on a server/m)
     }
   }
 })
 
 withTools("Vite: the development server loads the application again, and its build runs", () => {
-  expect(run([node22, "viteSsr.mjs"], tools)).toBe("start 1\nstart 2\nstart 3\nstart 4\nstart 5\n")
+  expect(run(["node", "viteSsr.mjs"], tools)).toBe("start 1\nstart 2\nstart 3\nstart 4\nstart 5\n")
 })
 
 withTools("vitest: fake timers, jsdom, the test suite of keyv, and simulate with the hashes of Bun", () => {
-  const vitest = [node22, tool("vitest/vitest.mjs"), "run", "--config", "vitest.config.mjs", "--reporter", "verbose"]
+  const vitest = ["node", tool("vitest/vitest.mjs"), "run", "--config", "vitest.config.mjs", "--reporter", "verbose"]
   expect(simulatedHashes(vitest, tools)).toBe(expectedHashes())
 })
 
 withTools("jest: fake timers and jsdom", () =>
-  run([node22, tool("jest/bin/jest.js"), "--runInBand", "--no-cache"], tools)
+  run(["node", tool("jest/bin/jest.js"), "--runInBand", "--no-cache"], tools)
 )
 
 /** Runs `simulated.mjs` in a test runner, and returns the hashes of its seeds. */

@@ -110,14 +110,6 @@ export interface HttpServer {
   readonly counters: { requests: number; failures: number }
 }
 
-declare global {
-  /** Exists in Bun and Node 22, but not in TypeScript's library yet. */
-  interface JSON {
-    /** Returns a value that JSON.stringify prints as `text`. The text must be a single JSON scalar. */
-    rawJSON(text: string): object
-  }
-}
-
 const JSON_TYPE = "application/json; charset=UTF-8"
 /** Prints a bigint as a JSON number with all digits, as PD prints the ids of the cluster and its members. */
 const replaceBigint = (_key: string, value: unknown): unknown =>

@@ -31,9 +31,6 @@ export const unwrapped = (error: unknown): unknown => (error instanceof Thrown ?
 /** Node's `async_hooks` module, which is undefined in a browser. */
 const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks")
 const context = hooks && new hooks.AsyncLocalStorage<OpenTransaction | undefined>()
-const { bun, deno, node = "" } = globalThis.process?.versions ?? {}
-/** Before version 24, Node calls a hook for every promise of the process while an AsyncLocalStorage is enabled. */
-export const contextSlowsPromises = bun === undefined && deno === undefined && Number.parseInt(node, 10) < 24
 let bodiesInContext = 0
 
 /** Returns the transaction from whose running function the current call was made, if any. */
@@ -68,7 +65,7 @@ export const runAsyncBody = <A>(
       if (hasEnded) return
       hasEnded = true
       txn.end()
-      if (storage !== undefined && --bodiesInContext === 0 && contextSlowsPromises) storage.disable()
+      if (storage !== undefined) bodiesInContext--
       resolve(exit)
     }
     const onThrown = (error: unknown): void => end(Exit.fail(new Thrown(error)))
