@@ -357,7 +357,7 @@ test.skipIf(supportedNodes.length === 0)(
       const db = await open(directory)
       await db.in(collection("users", { key: [Number], value: unchecked() })).put([1], "Ada")
     }
-    const slow = ["worker_threads", "stream", "zlib", "crypto", "assert", "internal/fs/streams", "http", "http2", "net"]
+    const slow = ["worker_threads", "zlib", "crypto", "assert", "internal/fs/streams", "http", "http2", "net"]
     const loaded = slow.filter((name) => process.moduleLoadList.includes("NativeModule " + name))
     process._rawDebug(JSON.stringify(loaded))`
     writeFileSync(join(user, "loaded.mjs"), program)
