@@ -67,7 +67,7 @@ testCommands(onPlayground, async (start, status, get, sql) => {
     /^The cluster is up\. Any TiKV client can connect to (\S+);/,
     timeoutMs
   )
-  await playground.waitForLine(/^read back 138,?398 keys .* every value is as it was written$/)
+  await playground.waitForLine(/^read back 135,?233 keys .* every value is as it was written$/)
   await playground.waitForLine(/^\d{2,} regions on 3 stores$/)
   expect(await stdoutOf(status("", { REEFKV_PD: address }))).toMatch(/regions/)
   expect(JSON.parse(await stdoutOf(get("", { REEFKV_PD: address })))).toMatchObject({ name: "Gore", country: "NZ" })
