@@ -1,6 +1,6 @@
 /**
- * A part of the executable. Bun copies a native library from it into the temporary folder, and loads it from there. If that
- * fails, Bun's error names a path inside the executable and not the cause.
+ * A part of the executable. Bun copies a native library from it into the temporary folder, or else into memory, and
+ * loads it from there. If that fails, Bun's error names a path inside the executable and not the cause.
  */
 import { tmpdir } from "node:os"
 

@@ -122,7 +122,7 @@ test("start --engine chooses the engine, and refuses a directory for the one in 
 
 test("it finds the credentials of a role", () => backUpWithRoles([executable], root), 60_000)
 
-test("without a temporary folder a cluster in memory starts, and an engine with files names the cause", async () => {
+test("without a temporary folder a cluster starts in memory or with --data, and otherwise names the cause", async () => {
   const env = { TMPDIR: join(root, "absent") }
   const run = (...flags: ReadonlyArray<string>) =>
     spawnProcess({
@@ -131,19 +131,17 @@ test("without a temporary folder a cluster in memory starts, and an engine with 
       args: ["start", "--stores=1", ...flags, "--", "true"],
       env
     }).awaitEnd()
-  const [inMemory, ...withFiles] = await Promise.all([
-    run(),
+  const [withoutData, ...started] = await Promise.all([
     run("--engine=sqlite"),
+    run(),
     run(`--data=${join(root, "no-tmp-1")}`),
     run("--engine=rocksdb", `--data=${join(root, "no-tmp-2")}`)
   ])
-  expect(inMemory).toMatchObject({ code: 0 })
-  for (const ended of withFiles) {
-    expect(ended).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/^error: .*temporary folder .*absent.* set TMPDIR.*$/)
-    })
-  }
+  expect(started.map(({ code }) => code)).toEqual([0, 0, 0])
+  expect(withoutData).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^error: .*temporary folder .*absent.* set TMPDIR.*$/)
+  })
 }, 120_000)
 
 test("a cluster for one command: the command has its address, and decides the exit code", async () => {
