@@ -136,13 +136,6 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
       check: checkWrite
     },
     {
-      name: "engine splitKeys of everything",
-      items: 1,
-      unit: "call",
-      run: () => keep(engine.splitKeys(everything, mib, 10).length),
-      check: assertPositive
-    },
-    {
       name: "engine approximateSize of a tenth",
       items: 1,
       unit: "call",

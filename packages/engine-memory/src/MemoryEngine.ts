@@ -10,7 +10,7 @@ import { Effect, Layer } from "effect"
 import { CorruptibleView } from "./CorruptibleView.ts"
 import { kind } from "./kind.ts"
 import type { MemoryDisk } from "./MemoryDisk.ts"
-import { rangeSums, splitKeys } from "./splitKeys.ts"
+import { rangeSums } from "./rangeSums.ts"
 import { TreesView } from "./TreesView.ts"
 import { applyOps, cloneTrees, emptyTrees, type Trees } from "./trees.ts"
 
@@ -101,18 +101,6 @@ export const makeMemoryEngine = (options: MemoryEngineOptions = {}): MemoryEngin
       checkRead()
       return rangeSums(dataTrees, range)
     },
-    splitKeys: (range, pieceBytes, maxKeys) => {
-      checkRead()
-      return splitKeys(dataTrees, range, pieceBytes, maxKeys)
-    },
-    checkpoint: (path) =>
-      Effect.suspend(() =>
-        Effect.fail(
-          closed
-            ? closedError("engine")
-            : new EngineError({ reason: "io", message: "a memory engine has no files to copy", path })
-        )
-      ),
     stats: () => {
       checkRead()
       let sizeBytes = 0

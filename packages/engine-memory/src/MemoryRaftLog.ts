@@ -14,7 +14,6 @@ import {
 import { closedError } from "@reefkv/engine/internal"
 import { Effect, Layer } from "effect"
 import { GroupEntries } from "./GroupEntries.ts"
-import { kind } from "./kind.ts"
 import type { MemoryDisk } from "./MemoryDisk.ts"
 
 export interface MemoryRaftLogOptions {
@@ -86,7 +85,6 @@ export const makeMemoryRaftLog = (options: MemoryRaftLogOptions = {}): MemoryRaf
     })
 
   return {
-    kind,
     append,
     compact,
     destroy,
@@ -120,7 +118,7 @@ export const makeMemoryRaftLog = (options: MemoryRaftLogOptions = {}): MemoryRaf
         sizeBytes += group.bytes
         entries += group.entries.length
       }
-      return { kind, sizeBytes, entries, groups: groups.size }
+      return { sizeBytes, entries, groups: groups.size }
     },
     close: () => {
       closed = true

@@ -8,17 +8,17 @@ import { failureReason } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { engineFactory } from "../src/index.ts"
 
-const kinds = Effect.gen(function* () {
-  return [(yield* Engine).kind, (yield* RaftLog).kind]
+const services = Effect.gen(function* () {
+  return [(yield* Engine).kind, (yield* RaftLog).groups()]
 })
 
 test("opens with an absent directory, and refuses one that another engine has written", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-memory-"))
   try {
-    const opened = Effect.provide(kinds, engineFactory.layer({ directory: join(directory, "absent") }))
-    expect(await Effect.runPromise(opened)).toEqual(["memory", "memory"])
+    const opened = Effect.provide(services, engineFactory.layer({ directory: join(directory, "absent") }))
+    expect(await Effect.runPromise(opened)).toEqual(["memory", []])
     writeFileSync(join(directory, "engine"), "sqlite\n")
-    const refused = failureReason(Effect.provide(kinds, engineFactory.layer({ directory })))
+    const refused = failureReason(Effect.provide(services, engineFactory.layer({ directory })))
     expect(await Effect.runPromise(refused)).toBe("other-engine")
   } finally {
     rmSync(directory, { recursive: true })

@@ -61,8 +61,8 @@ test("throws if a value, an entry, a failure or a split key differs", () => {
   }))
   expect(() => Effect.runSync(refused.sync)).toThrow("EngineError disk-full")
 
-  const outside = mirrored(() => ({ splitKeys: () => [Uint8Array.of(9)] }))
-  expect(() => outside.splitKeys({ start: key, end: Uint8Array.of(5) }, 1, 1)).toThrow("splitKeys: 09 after")
+  const negative = mirrored(() => ({ approximateSize: () => ({ bytes: -1, keys: 0 }) }))
+  expect(() => negative.approximateSize(everything)).toThrow("mirror: approximateSize answered -1 bytes")
 })
 
 const bind = (view: EngineService["latest"]): EngineService["latest"] => ({

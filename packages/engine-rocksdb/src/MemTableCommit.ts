@@ -25,8 +25,8 @@ import { stageTombstones, type Tombstones } from "./tombstoneRecords.ts"
  */
 export const commitLimits = { rowsPerYield: 512 }
 /**
- * The maximum number of attempts at a commit. A commit is retried if it conflicts with a checkpoint that changes
- * RocksDB's own memtables.
+ * The maximum number of attempts at a commit. A commit is retried if RocksDB reports a conflict, which it can do
+ * when its own memtables have changed meanwhile.
  */
 const commitsMax = 5
 

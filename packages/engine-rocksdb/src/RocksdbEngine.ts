@@ -18,9 +18,8 @@
  * of the reclaimer checks for a background read error, and reports it.
  */
 
-import { mkdirSync, statfsSync } from "node:fs"
-import { dirname, join } from "node:path"
-import { makeDirectory, syncDirectory } from "@reefkv/disk"
+import { statfsSync } from "node:fs"
+import { join } from "node:path"
 import {
   type EngineError,
   type EngineService,
@@ -28,8 +27,7 @@ import {
   type Reclaim,
   SizeEstimate,
   type WriteBatch,
-  type WriteOp,
-  writeDirectoryMarker
+  type WriteOp
 } from "@reefkv/engine"
 import { CachedReads } from "@reefkv/engine/cache"
 import {
@@ -102,11 +100,6 @@ class RocksdbEngineState {
   private readonly reclaimer: Reclaimer
   /** Held by a step of the reclaimer, and by the close. */
   private readonly mutex = Semaphore.makeUnsafe(1)
-  /**
-   * Held during a checkpoint, and while the files are closed. The binding does not close RocksDB while a copy is
-   * running.
-   */
-  private readonly copying = Semaphore.makeUnsafe(1)
   /** The latest state of RocksDB, without our memtables. */
   private state: State
   /** The number of the last batch that was committed to RocksDB. */
@@ -217,11 +210,6 @@ class RocksdbEngineState {
         this.checkRead()
         return this.sizes.estimate(range)
       },
-      splitKeys: (range, pieceBytes, maxKeys) => {
-        this.checkRead()
-        return this.sizes.splitKeys(range, pieceBytes, maxKeys)
-      },
-      checkpoint: (target) => Effect.suspend(() => this.copyTo(target)),
       stats: () => this.stats(),
       syncFailure: () => this.journal.failed ?? this.flusher.syncFailure ?? this.closeFailure,
       close: this.alone(() => this.close())
@@ -330,41 +318,11 @@ class RocksdbEngineState {
     return refusal === undefined ? this.journal.sync(!this.threaded) : Effect.fail(refusal)
   })
 
-  private readonly flush: Effect.Effect<void, EngineError> = Effect.suspend(() => this.afterCommits(this.flusher.flush))
-
-  /** Runs `work` once all completed writes have been committed to RocksDB. */
-  private afterCommits(work: Effect.Effect<void, EngineError>): Effect.Effect<void, EngineError> {
-    return Effect.flatMap(this.memtables.flush(), () =>
-      this.hasClosedFiles ? Effect.fail(closedError("engine", this.rows.path)) : work
+  private readonly flush: Effect.Effect<void, EngineError> = Effect.suspend(() =>
+    Effect.flatMap(this.memtables.flush(), () =>
+      this.hasClosedFiles ? Effect.fail(closedError("engine", this.rows.path)) : this.flusher.flush
     )
-  }
-
-  private copyTo(target: string): Effect.Effect<void, EngineError> {
-    const refusal = this.closedRefusal()
-    if (refusal !== undefined) return Effect.fail(refusal)
-    const copy = Effect.callback<void, EngineError>((resume) => {
-      const fail = (cause: unknown) => resume(Effect.fail(toEngineError(cause, "copying the data", target)))
-      try {
-        makeDirectory(dirname(target))
-        mkdirSync(target, { mode: 0o700 })
-        this.rows.copyTo(join(target, dataFolder), (cause) => {
-          if (cause !== undefined) return fail(cause)
-          try {
-            // The data folder's name must be durable before the marker is written.
-            syncDirectory(target)
-            writeDirectoryMarker(target, kind)
-            syncDirectory(dirname(target))
-            resume(Effect.void)
-          } catch (error) {
-            fail(error)
-          }
-        })
-      } catch (cause) {
-        fail(cause)
-      }
-    })
-    return this.copying.withPermit(this.afterCommits(Effect.uninterruptible(copy)))
-  }
+  )
 
   private stats() {
     this.checkRead()
@@ -395,7 +353,7 @@ class RocksdbEngineState {
           })
         )
       })
-    ).pipe((close) => this.copying.withPermit(close))
+    )
     const removeJournal = Effect.try({
       try: () => this.journal.remove(),
       catch: (cause) => toEngineError(cause, "closing", this.rows.path)

@@ -69,8 +69,8 @@ export const replayJournal = (directory: string, rows: Rows, memtable: MemTable)
 }
 
 /**
- * Returns the store's id, from the UUID that RocksDB writes to the file IDENTITY when it opens a database. A new
- * checkpoint lacks that file, but it has no journal to match either.
+ * Returns the store's id, from the UUID that RocksDB writes to the file IDENTITY when it opens a database. An open
+ * for reading does not restore that file if it is lost (outdatedManifest.ts).
  */
 const identityOf = (path: string): string => {
   const file = join(path, "IDENTITY")

@@ -380,9 +380,6 @@ export class Rows {
     // files.
     this.native.compact(...this.afterChange(done), first && Buffer.from(first), last && Buffer.from(last), movesBlobs)
   }
-  copyTo(path: string, done: (cause: unknown) => void): void {
-    this.native.createCheckpoint(...afterCall(done), path)
-  }
 
   isEmpty(): boolean {
     return this.property("rocksdb.estimate-num-keys") === 0

@@ -4,10 +4,10 @@ import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
-import { Effect, Fiber } from "effect"
+import { Effect } from "effect"
 import { closeDatabase } from "../src/closeDatabase.ts"
 import { loadBinding, openRocksdbEngine } from "../src/index.ts"
-import { newPath, temporaryDirectory } from "./temporary.ts"
+import { temporaryDirectory } from "./temporary.ts"
 
 /** The first `closes` closes leave RocksDB open without a handle. A hidden handle stands for the thread's reference. */
 const withBusyThread = (binding, closes) => {
@@ -52,23 +52,6 @@ test.each([0, 1, 3])(
       })
     )
 )
-
-test("a close waits for a running checkpoint, and then closes RocksDB", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const binding = yield* loadBinding()
-      const [directory, copy] = [yield* temporaryDirectory, yield* newPath]
-      const engine = openRocksdbEngine(binding, { directory, syncThread: false })
-      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(2)), { sync: true })
-      const copying = Effect.runFork(engine.checkpoint(copy))
-      yield* engine.close
-      expect(binding.registryStatus().map(({ path }) => path)).not.toContain(join(directory, "data"))
-      yield* Fiber.join(copying)
-      const copied = openRocksdbEngine(binding, { directory: copy })
-      yield* Effect.addFinalizer(() => copied.close)
-      expect(copied.latest.get("default", bytes(1))).toEqual(bytes(2))
-    })
-  ))
 
 /** A binding in which the database at `path` stays open without a handle. */
 const leftOpenAt = (path: string) => ({ registryStatus: () => [{ path, closables: 0 }] })

@@ -8,10 +8,7 @@ import { newPath } from "./temporary.ts"
 
 const engine = Effect.flatMap(newPath, (directory) => makeRocksdbEngine({ directory }))
 
-engineConformance("rocksdb", {
-  make: engine,
-  checkpoints: { newPath, open: (directory) => makeRocksdbEngine({ directory }) }
-})
+engineConformance("rocksdb", { make: engine })
 
 engineConformance("rocksdb with a table for each write", {
   make: Effect.flatMap(newPath, (directory) => makeRocksdbEngine({ directory, tableBytes: 1 })),

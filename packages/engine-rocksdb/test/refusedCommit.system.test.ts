@@ -8,6 +8,7 @@ import { Effect, Schedule } from "effect"
 import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
+import { watchCommits } from "./watchCommits.ts"
 
 const put = (engine, n: number) =>
   engine.write(new WriteBatch().put("default", bytes(n), bytes(n)).put("raft", bytes(1), bytes(n)), { sync: true })
@@ -31,6 +32,7 @@ test.skipIf(!existsSync("/dev/full")).each([
       const binding = yield* faultyBinding({ stalled, conflicts: 0, broken: undefined })
       const open = spyOn(binding.RocksDatabase, "open")
       const engine = openRocksdbEngine(binding, { directory, syncThread: true, tableBytes: 1 })
+      const committed = yield* watchCommits
       const db = open.mock.results[0].value
       // A row outside the engine's families, so that the flush has something to write.
       db.putSync(Buffer.from([255]), Buffer.alloc(6))
@@ -40,7 +42,7 @@ test.skipIf(!existsSync("/dev/full")).each([
           expect(() => db.flushSync()).toThrow("No space left")
           const unnoticed = spyOn(db, "getLastError").mockReturnValue(null)
           yield* put(engine, 1)
-          expect(yield* failureReason(Effect.flatMap(newPath, engine.checkpoint))).toBe("disk-full")
+          expect(yield* failureReason(committed)).toBe("disk-full")
           unnoticed.mockRestore()
           expect(yield* failureReason(put(engine, 3))).toBe("disk-full")
         })

@@ -6,10 +6,11 @@ import { Writes } from "@reefkv/engine/table"
 import { bytes, dumpView, engineConformance, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Logger } from "effect"
 import { loadBinding } from "../src/binding.ts"
-import { openRocksdbEngine, type RocksdbEngineHandle } from "../src/RocksdbEngine.ts"
+import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { makeRocksdbEngine } from "../src/store.ts"
 import { type Faults, faultyBinding } from "./faultyBinding.ts"
 import { newPath } from "./temporary.ts"
+import { watchCommits } from "./watchCommits.ts"
 
 /** Each write fills a table. */
 const open = Effect.fnUntraced(function* (faults: Faults, syncThread = true, given?: string) {
@@ -23,8 +24,6 @@ const open = Effect.fnUntraced(function* (faults: Faults, syncThread = true, giv
 })
 const noSync = { sync: false }
 const put = (n: number) => new WriteBatch().put("default", bytes(n), bytes(n)).put("raft", bytes(1), bytes(n))
-/** Ends when RocksDB has all earlier writes, and fails if it refuses them. A sync would only wait for the journal. */
-const committed = (engine: RocksdbEngineHandle) => Effect.flatMap(newPath, engine.checkpoint)
 
 engineConformance("rocksdb while it delays writes", {
   make: open({ stalled: true, conflicts: 0, broken: undefined }),
@@ -35,18 +34,19 @@ test("reads and snapshots during a delayed commit see its whole memtable, and ea
   runScoped(
     Effect.gen(function* () {
       const engine = yield* open({ stalled: true, conflicts: 0, broken: undefined })
+      const committed = yield* watchCommits
       yield* engine.write(put(1), noSync)
-      yield* committed(engine)
+      yield* committed
       const before = yield* engine.snapshot
       yield* engine.write(new WriteBatch().deleteFrom("default", bytes()).put("default", bytes(2), bytes(2)), noSync)
       const after = ["default 02 02", "raft 01 01"]
       const during = yield* engine.snapshot
       // RocksDB applies the table meanwhile, on its own thread.
       for (let i = 0; i < 200; i++) expect([dumpView(engine.latest), dumpView(during)]).toEqual([after, after])
-      yield* committed(engine)
+      yield* committed
       const later = yield* engine.snapshot
       yield* engine.write(put(3), noSync)
-      yield* committed(engine)
+      yield* committed
       expect([dumpView(during), dumpView(later)]).toEqual([after, after])
       expect(dumpView(before)).toEqual(["default 01 01", "raft 01 01"])
     })
@@ -157,8 +157,9 @@ for (const stalled of [false, true]) {
       Effect.gen(function* () {
         const faults: Faults = { stalled, conflicts: 0, broken: undefined }
         const engine = yield* open(faults)
+        const committed = yield* watchCommits
         yield* engine.write(put(1), noSync)
-        yield* committed(engine)
+        yield* committed
         faults.conflicts = 3
         yield* engine.write(
           new WriteBatch()
@@ -167,18 +168,18 @@ for (const stalled of [false, true]) {
             .put("default", bytes(2), bytes(9)),
           noSync
         )
-        yield* committed(engine)
+        yield* committed
         expect(faults.conflicts).toBe(0)
         expect(dumpView(engine.latest)).toEqual(["default 02 09", "raft 01 01"])
         faults.conflicts = 100
         yield* engine.write(put(3), noSync)
-        expect(yield* failureReason(committed(engine))).toBe("io")
+        expect(yield* failureReason(committed)).toBe("io")
         // The journal has the write, so it is durable although RocksDB refuses it.
         yield* engine.sync
         expect(yield* failureReason(engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync))).toBe("io")
         faults.conflicts = 0
         yield* engine.write(put(4), noSync)
-        yield* committed(engine)
+        yield* committed
         expect(dumpView(engine.latest)).toEqual(["default 02 09", "default 03 03", "default 04 04", "raft 01 04"])
       })
     ))

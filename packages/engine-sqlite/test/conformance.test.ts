@@ -9,11 +9,7 @@ import { newPath } from "./temporary.ts"
 const engine = Effect.flatMap(newPath, (directory) => makeSqliteEngine({ directory }))
 const raftLog = Effect.flatMap(newPath, (directory) => makeSqliteRaftLog({ directory }))
 
-engineConformance("sqlite", {
-  make: engine,
-  checkpoints: { newPath, open: (directory) => makeSqliteEngine({ directory }) },
-  runs: 0.5
-})
+engineConformance("sqlite", { make: engine, runs: 0.5 })
 
 // Writes reach the file all the time, so that reads combine the tables in memory with it.
 engineConformance("sqlite with small tables in memory", {

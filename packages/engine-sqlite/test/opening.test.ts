@@ -393,13 +393,13 @@ test("layers: both services, or each alone in the same directory; closing one do
         const raftLog = yield* RaftLog
         yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: false })
         yield* raftLog.append([{ groupId: raftLog.groups().length + 1, entries: [] }])
-        return [engine.kind, raftLog.kind, raftLog.groups().length] as const
+        return [engine.kind, raftLog.groups().length] as const
       })
       expect(engineFactory.kind).toBe("sqlite")
       expect(engineFactory.durable).toBe(true)
-      expect(yield* Effect.provide(write, engineFactory.layer({ directory }))).toEqual(["sqlite", "sqlite", 1])
+      expect(yield* Effect.provide(write, engineFactory.layer({ directory }))).toEqual(["sqlite", 1])
       const apart = Layer.merge(SqliteEngine.layer({ directory }), SqliteRaftLog.layer({ directory }))
-      expect(yield* Effect.provide(write, apart)).toEqual(["sqlite", "sqlite", 2])
+      expect(yield* Effect.provide(write, apart)).toEqual(["sqlite", 2])
       expect(existsSync(join(directory, "data.db-wal"))).toBe(false)
     })
   ))

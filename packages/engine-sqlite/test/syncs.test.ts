@@ -1,7 +1,7 @@
 /** What a store syncs, and that it never trusts a sync after one has failed. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
-import { basename, dirname, join } from "node:path"
+import { basename, join } from "node:path"
 import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
@@ -202,19 +202,15 @@ test("syncs that overlap do not share a descriptor, to which Linux reports a los
     })
   ))
 
-test("a new store and a checkpoint sync the parent of each directory that they make, and their markers' names", () =>
+test("a new store syncs the parent of each directory that it makes, and its markers' names", () =>
   runScoped(
     Effect.gen(function* () {
       const syncs = yield* watching
       const root = yield* temporaryDirectory
       const synced = () => syncs.all.map(({ path }) => path)
-      const { engine } = yield* makeSqliteStore({ directory: join(root, "a/b"), checkpointWorker: false })
+      yield* makeSqliteStore({ directory: join(root, "a/b"), checkpointWorker: false })
       expect(synced()).toContainValues([root, join(root, "a")])
       expect(synced().slice(-2)).toEqual([join(root, "a/b/engine.creating"), join(root, "a/b")])
-      const before = synced().length
-      const copy = join(root, "c/d")
-      yield* engine.checkpoint(copy)
-      expect(synced().slice(before)).toContainValues([root, dirname(copy), copy, join(copy, "data.db")])
     })
   ))
 
@@ -289,10 +285,13 @@ test("as on Windows, every synced descriptor is that of a file and may write", (
           expect(yield* failureReason(Effect.scoped(makeSqliteStore({ directory })))).toBe("locked")
           for (let n = 1; n <= 9; n++)
             yield* Effect.andThen(engine.write(put(n), { sync: true }), raftLog.append(entry(n)))
-          yield* engine.checkpoint(yield* newPath)
         })
       )
-      expect(syncs.all.map(({ path }) => basename(path))).toContainValues(["data.db-wal", "raft.db-wal", "data.db"])
+      expect(syncs.all.map(({ path }) => basename(path))).toContainValues([
+        "data.db-wal",
+        "raft.db-wal",
+        "data.db.creating"
+      ])
       expect(syncs.all.filter(({ isWritable }) => !isWritable)).toEqual([])
     })
   ))

@@ -48,7 +48,6 @@ export interface GroupLog {
 }
 
 export interface RaftLogService {
-  readonly kind: string
   /** Appends atomically to all given groups, and is durable on return. Each group may appear only once. */
   append(groups: ReadonlyArray<GroupAppend>): Effect.Effect<void, EngineError>
   /** The group's bounds and state, from memory; undefined for an unknown group. Throws EngineError. */
@@ -78,7 +77,6 @@ export interface RaftLogService {
    */
   readonly mismatches?: () => ReadonlyArray<EngineError>
   readonly stats: () => {
-    readonly kind: string
     readonly sizeBytes: number
     readonly entries: number
     readonly groups: number

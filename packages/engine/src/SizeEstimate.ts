@@ -335,40 +335,6 @@ export class SizeEstimate {
     return isGuess ? { ...size, isGuess } : size
   }
 
-  splitKeys(range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array> {
-    if (!(pieceBytes > 0)) throw new Error(`splitKeys: pieceBytes ${pieceBytes}`)
-    // Count the bytes of a bucket at its start key. A split key is thus wrong by at most one bucket per family.
-    const buckets = this.bucketsIn(range).sort((a, b) => compare(a.start, b.start))
-    const total = buckets.reduce((sum, { bytes }) => sum + bytes, 0)
-    const cuts: Array<Uint8Array> = []
-    let passed = 0
-    let target = pieceBytes
-    for (const bucket of buckets) {
-      if (cuts.length >= maxKeys || target + pieceBytes / 2 > total) break
-      const lastCut = cuts[cuts.length - 1] ?? range.start
-      if (passed >= target && compare(bucket.start, lastCut) > 0) {
-        const cut = this.firstKey(bucket.start)
-        if (cut === undefined || (range.end.length > 0 && compare(cut, range.end) >= 0)) break
-        cuts.push(cut)
-        while (target <= passed) target += pieceBytes
-      }
-      passed += bucket.bytes
-    }
-    return cuts
-  }
-
-  /**
-   * Returns the first existing key at or after `key`. A bucket may start between two keys, but a split key must exist.
-   */
-  private firstKey(key: Uint8Array): Uint8Array | undefined {
-    let first: Uint8Array | undefined
-    for (const cf of this.counted) {
-      const found = this.families[cf].firstKey(key)
-      if (found !== undefined && (first === undefined || compare(found, first) < 0)) first = found
-    }
-    return first
-  }
-
   private bucketsIn(range: KeyRange): Array<Bucket> {
     if (range.end.length > 0 && compare(range.start, range.end) >= 0) return []
     for (const cf of this.unprobed) {

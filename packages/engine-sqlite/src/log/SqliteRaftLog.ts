@@ -26,7 +26,7 @@ import {
 } from "@reefkv/engine"
 import { closedError, onVolume, type Syncing } from "@reefkv/engine/internal"
 import { Effect } from "effect"
-import { defaults, kind, mayBlock, type SqliteOptions } from "../contract/options.ts"
+import { defaults, mayBlock, type SqliteOptions } from "../contract/options.ts"
 import { capacityOf, sizeOf } from "../file/fileSpace.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { isSyncFailure } from "../file/WriteAheadLog.ts"
@@ -147,7 +147,6 @@ class SqliteRaftLogState {
 
   service(): SqliteRaftLogHandle {
     return {
-      kind,
       append: (groups) => Effect.suspend(() => this.flush.admit(() => this.append(groups))),
       compact: (groups) => Effect.suspend(() => this.compact(groups)),
       destroy: (groupIds) => Effect.suspend(() => this.flush.admit(() => this.destroy(groupIds))),
@@ -406,7 +405,7 @@ class SqliteRaftLogState {
     for (const group of this.groups.values()) entries += group.count
     const sizeBytes = sizeOf(this.path) + sizeOf(`${this.path}-wal`) + this.journal.sizeBytes
     const { reclaimableBytes, reclaimedBytes } = this.reclaimer
-    return { kind, sizeBytes, entries, groups: this.groups.size, reclaimableBytes, reclaimedBytes }
+    return { sizeBytes, entries, groups: this.groups.size, reclaimableBytes, reclaimedBytes }
   }
 
   private close(): Effect.Effect<void> {

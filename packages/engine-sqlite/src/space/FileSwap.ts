@@ -2,8 +2,8 @@
  * Owns the swap, which replaces `data.db` with a verified draft (worker/Draft.ts). A crash leaves either the old or the
  * new file, and both contain the same batches. The caller has paused the flushes. The states, in their order:
  *
- * - Idle, or waiting for snapshots and copies to end. A write may start the worker thread, and its sync may write the
- *   journal's mark to the file.
+ * - Idle, or waiting for snapshots and page checks to end. A write may start the worker thread, and its sync may write
+ *   the journal's mark to the file.
  * - Draining: the write-ahead log is emptied, and the threads end. A write goes to the journal and the memtable only,
  *   and waits if the memtable is full. It starts no thread and writes no mark. A new reader of the file ends the swap.
  * - Renaming: the file is closed, replaced and opened in one synchronous step, so no write can run.
@@ -79,8 +79,8 @@ export interface FileSwapParts {
   readonly file: () => DataFile
   readonly health: FileHealth
   readonly mark: DataMark
-  /** True while `Engine.checkpoint` is copying the file, or a page check is reading it. */
-  readonly isCopied: () => boolean
+  /** True while a page check is reading the file. */
+  readonly isCheckingPages: () => boolean
   /** If false, the syncs that the swap needs run on other threads. */
   readonly mayBlock: boolean
   /** Opens the file that is at `path`, and makes `file` return it. Throws. */
@@ -101,7 +101,7 @@ export class FileSwap {
   }
 
   isInUse(): boolean {
-    return this.parts.file().readers.openSnapshots > 0 || this.parts.isCopied()
+    return this.parts.file().readers.openSnapshots > 0 || this.parts.isCheckingPages()
   }
 
   /** Calls `onRenamed` as soon as the draft has become `data.db`. Must not be interrupted. */

@@ -27,6 +27,5 @@ export const writerStatements = (): WriterStatements => ({
     checkedTotalsFrom: sql.rowTotals(cf, false, true)
   })),
   ...tableStatements(),
-  setInfo: sql.setInfo(),
-  copyFile: sql.copyFile()
+  setInfo: sql.setInfo()
 })

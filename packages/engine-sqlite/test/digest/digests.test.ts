@@ -1,9 +1,9 @@
 /** A lost write is detected, and affects only its range. noFalseAlarm.test.ts tests healthy files. */
 import { expect, test } from "bun:test"
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { allFamilies, EngineError, WriteBatch } from "@reefkv/engine"
-import { copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
+import { copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { BulkLoad } from "../../src/directory/BulkLoad.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
@@ -356,18 +356,6 @@ test.each([
     yield* lose(directory, "write", 350)
     expect(yield* withEngine(directory, check)).toHaveLength(1)
   })()
-)
-
-test(
-  "a file that does not match is not copied",
-  run(function* (root) {
-    const [directory, copy] = [join(root, "store"), join(root, "copy")]
-    yield* damaged(directory)
-    yield* withEngine(directory, function* (engine) {
-      expect(yield* failureReason(engine.checkpoint(copy))).toBe("corrupt")
-    })
-    expect(existsSync(copy)).toBe(false)
-  })
 )
 
 test(

@@ -1,11 +1,11 @@
 /** A store that was not closed refuses to open without its journals. A copy of the open files stands for a killed process. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs"
+import { cpSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
-import { Effect, Exit, Fiber } from "effect"
+import { Effect, Fiber } from "effect"
 import { peekSqlite } from "../../src/directory/peek.ts"
 import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../../src/index.ts"
 import { wasLeftOpen } from "../../src/salvage/log.ts"
@@ -164,27 +164,6 @@ test.each(names)("%s keeps running if the disk has no room for the mark, and sto
     })
   )
 )
-
-/** Calls `before` when the engine is about to send a request of this type to its worker. */
-const beforeRequest = (type: string, before: () => void): void => {
-  const { request } = FileWorker.prototype
-  spyOn(FileWorker.prototype, "request").mockImplementation(function (this: FileWorker, work, done) {
-    if (work.type === type) before()
-    request.call(this, work, done)
-  })
-}
-
-test("a checkpoint that is copied during writes needs no journal", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const engine = yield* makeSqliteEngine({ directory: yield* newPath, checkpointWorker: false })
-      beforeRequest("copy", () => Effect.runSync(engine.write(put(1), { sync: true })))
-      const copy = yield* newPath
-      yield* engine.checkpoint(copy)
-      expect(existsSync(join(copy, "data.journal0"))).toBe(false)
-      expect(Exit.isSuccess(yield* Effect.exit(makeSqliteEngine({ directory: copy })))).toBe(true)
-    })
-  ))
 
 test("a write that is synced during a flush is marked when the flush ends", () =>
   runScoped(

@@ -1,7 +1,7 @@
 /** Compares estimated sizes with exact ones after puts, deletes and range deletes. */
 import { expect, test } from "bun:test"
 import { type EngineService, type KeyRange, WriteBatch } from "@reefkv/engine"
-import { bytes, checkSplitKeys, everything, runScoped } from "@reefkv/engine/testing"
+import { bytes, everything, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { newPath } from "../temporary.ts"
@@ -93,16 +93,6 @@ test(
         expect(first.bytes).toBeLessThan(real.bytes * 3)
         for (let i = 0; i < 12; i++) engine.approximateSize(everything)
         expect(engine.approximateSize(everything)).toEqual(real)
-        const keys = engine.splitKeys(everything, real.bytes / 4, 10)
-        checkSplitKeys(everything, keys, 10)
-        expect(keys.length).toBe(3)
-        for (const [i, cut] of keys.entries()) {
-          const below = exact(engine, { start: bytes(), end: cut }).bytes
-          expect(below).toBeGreaterThan(((i + 0.7) * real.bytes) / 4)
-          expect(below).toBeLessThan(((i + 1.3) * real.bytes) / 4)
-          // A split key must exist.
-          expect(families.some((cf) => engine.latest.get(cf, cut) !== undefined)).toBe(true)
-        }
       })
     ),
   120_000

@@ -87,19 +87,6 @@ test("after a failure between two parts all readers have whole states, and the m
     })
   ))
 
-test("while a copy is made, memtables are committed as a whole", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const { engine } = yield* stage
-      const parts = spyOn(MemTableWriter.prototype, "commitPart")
-      yield* engine.checkpoint(yield* newPath)
-      expect(parts).not.toHaveBeenCalled()
-      yield* engine.write(generation(3), { sync: false })
-      yield* engine.flush
-      expect(parts).toHaveBeenCalled()
-    })
-  ))
-
 test.each([
   ["a part of its rows", {}],
   ["a part of its range deletion", { rows: 8 }]

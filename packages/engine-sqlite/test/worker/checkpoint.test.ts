@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test"
 import { existsSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { type EngineError, WriteBatch } from "@reefkv/engine"
+import { WriteBatch } from "@reefkv/engine"
 import { WriteGate } from "@reefkv/engine/internal"
-import { bytes, dumpView, runScoped } from "@reefkv/engine/testing"
+import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Deferred, Effect, Fiber } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
@@ -83,7 +83,7 @@ test("if the worker thread fails, its requests run on the calling thread", () =>
       const answers: Array<string> = []
       const done = yield* Deferred.make<void>()
       worker.request({ type: "checkpoint" }, (answer) => answers.push(answer.type))
-      worker.request({ type: "copy", to: join(directory, "copy.db") }, (answer) => {
+      worker.request({ type: "truncateLog" }, (answer) => {
         answers.push(answer.type)
         Deferred.doneUnsafe(done, Effect.void)
       })
@@ -98,37 +98,5 @@ test("if the worker thread fails, its requests run on the calling thread", () =>
       })
       expect(closed).toBe(true)
       db.close()
-    })
-  ))
-
-test("a copy while the next memtable is written to the file has all writes before it", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const engine = yield* makeSqliteEngine({ directory: yield* newPath })
-      const directory = yield* newPath
-      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: false })
-      const copy = yield* Effect.forkChild(engine.checkpoint(directory))
-      yield* Effect.yieldNow
-      // The worker starts to flush this memtable before it can start the copy, and the flush has several parts.
-      const large = new WriteBatch()
-      for (let n = 2; n < 10; n++) large.put("write", bytes(n), new Uint8Array(500 * kib))
-      yield* engine.write(large, { sync: false })
-      yield* engine.flush
-      yield* Fiber.join(copy)
-      const copied = yield* makeSqliteEngine({ directory })
-      expect(dumpView(copied.latest)).toContain("default 01 01")
-    })
-  ))
-
-test("a failed copy has an error with the reason", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const directory = yield* newPath
-      const engine = yield* makeSqliteEngine({ directory })
-      yield* engine.write(new WriteBatch().put("default", bytes(1), bytes(1)), { sync: false })
-      const error = yield* Effect.flip(engine.checkpoint(directory)) as Effect.Effect<EngineError>
-      expect(error.reason).toBe("io")
-      expect(error.message).toContain("EEXIST")
-      expect(dumpView(engine.latest)).toEqual(["default 01 01"])
     })
   ))

@@ -167,18 +167,6 @@ class PlainService implements EngineService {
 
   readonly approximateSize = (range: KeyRange): RangeEstimate => this.guard("scan", () => this.sizes.estimate(range))
 
-  readonly splitKeys = (range: KeyRange, pieceBytes: number, maxKeys: number): Array<Uint8Array> =>
-    this.guard("scan", () => this.sizes.splitKeys(range, pieceBytes, maxKeys))
-
-  readonly checkpoint = (path: string): Effect.Effect<void, EngineError> =>
-    Effect.suspend(() =>
-      Effect.fail(
-        this.isClosed
-          ? closedError("engine", this.directory)
-          : new EngineError({ reason: "io", message: `the engine ${this.kind} makes no checkpoints`, path })
-      )
-    )
-
   readonly stats = (): EngineStats =>
     this.guard("measuring the files", () => {
       const device = this.durable ? statfsSync(this.directory) : undefined

@@ -13,17 +13,11 @@ import { scanWithCursor } from "../scanWithCursor.ts"
 import { WriteBatch } from "../WriteBatch.ts"
 import { batchArbitrary, batchOf, keyArbitrary, rangeArbitrary, scanArbitrary } from "./arbitraries.ts"
 import { cachedReads } from "./cachedReads.ts"
-import { checkSplitKeys } from "./mirror.ts"
 import { dumpView, type Entry, everything, hex, NaiveState } from "./NaiveState.ts"
 
 export interface EngineHarness {
   /** A new, empty engine. Its files are deleted with the scope. */
   readonly make: Effect.Effect<EngineService, EngineError, Scope.Scope>
-  /** A path for `checkpoint`, and how to open the copy. Absent for an engine without files. */
-  readonly checkpoints?: {
-    readonly newPath: Effect.Effect<string, never, Scope.Scope>
-    readonly open: (path: string) => Effect.Effect<EngineService, EngineError, Scope.Scope>
-  }
   /** Factor for the number of property runs; default 1. */
   readonly runs?: number
 }
@@ -92,7 +86,6 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         expect(dumpView(engine.latest)).toEqual([])
         expect(engine.latest.get("default", key("a"))).toBeUndefined()
         expect(engine.approximateSize(everything)).toEqual({ bytes: 0, keys: 0 })
-        expect(engine.splitKeys(everything, 1, 10)).toEqual([])
         const view = yield* engine.snapshot
         expect(dumpView(view)).toEqual([])
         expect(engine.stats().openSnapshots).toBe(1)
@@ -199,7 +192,6 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         )
         expect(engine.latest.get("default", key("b"))).toBeDefined()
         expect(engine.approximateSize({ start: key("c"), end: key("a") })).toEqual({ bytes: 0, keys: 0 })
-        expect(engine.splitKeys({ start: key("c"), end: key("a") }, 1, 10)).toEqual([])
       }))
 
     it("a scan stops at its limit or when the visitor returns false, and with keyOnly returns no values", (engine) =>
@@ -335,12 +327,10 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
           expect(reasonOf(() => engine.latest.getMany("default", [a]))).toBe("closed")
           expect(reasonOf(() => collect(engine.latest, "default"))).toBe("closed")
           expect(reasonOf(() => engine.approximateSize(everything))).toBe("closed")
-          expect(reasonOf(() => engine.splitKeys(everything, 1, 1))).toBe("closed")
           expect(reasonOf(() => engine.stats())).toBe("closed")
           for (const call of [
             engine.write(new WriteBatch().put("default", a, a), noSync),
             engine.sync,
-            ...(engine.checkpoint === undefined ? [] : [engine.checkpoint("/nowhere")]),
             Effect.scoped(Effect.asVoid(engine.snapshot))
           ]) {
             expect(yield* failureReason(call)).toBe("closed")
@@ -367,21 +357,6 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
         expect(half.bytes).toBeGreaterThan(expected * 0.2)
         expect(half.bytes).toBeLessThan(expected * 0.8)
         expect(engine.approximateSize({ start: key("x"), end: bytes() }).bytes).toBeLessThan(expected * 0.2)
-
-        const range = { start: key("k010"), end: key("k050") }
-        const keys = engine.splitKeys(range, expected / 12, 10)
-        checkSplitKeys(range, keys, 10)
-        expect(keys.length).toBeGreaterThanOrEqual(4)
-        expect(keys.length).toBeLessThanOrEqual(10)
-        // Pieces are about as large as requested.
-        const edges = [range.start, ...keys, range.end]
-        for (let i = 0; i + 1 < edges.length; i++) {
-          const piece = { start: edges[i]!, end: edges[i + 1]! }
-          expect(exactBytes(engine.latest, piece)).toBeLessThan((expected * 4) / 12)
-        }
-        expect(engine.splitKeys(range, expected / 12, 2).length).toBe(2)
-        expect(engine.splitKeys(range, expected * 2, 10)).toEqual([])
-        expect(engine.splitKeys(range, 1, 0)).toEqual([])
 
         yield* engine.write(new WriteBatch().deleteFrom("default", bytes()).deleteFrom("lock", bytes()), noSync)
         yield* engine.write(new WriteBatch().deleteFrom("write", bytes()), noSync)
@@ -421,7 +396,6 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
                   )
                 }
               }
-              checkSplitKeys(range, engine.splitKeys(range, 64, 10), 10)
               engine.approximateSize(range)
             })
           )
@@ -455,34 +429,5 @@ export const engineConformance = (name: string, harness: EngineHarness): void =>
       }))
 
     cachedReads(runScoped, harness.make, numRuns(60))
-
-    const checkpoints = harness.checkpoints
-    if (checkpoints !== undefined) {
-      it("a checkpoint is a complete copy that can be opened and is independent of the engine", (engine) =>
-        Effect.gen(function* () {
-          const batch = new WriteBatch()
-          for (let i = 0; i < 500; i++) batch.put(columnFamilies[i % 4]!, bytes(i >> 8, i & 255), new Uint8Array(i))
-          yield* engine.write(batch, noSync)
-          const before = dumpView(engine.latest)
-          const path = yield* checkpoints.newPath
-          yield* engine.checkpoint(path)
-          yield* engine.write(new WriteBatch().deleteFrom("default", bytes()), noSync)
-          const copy = yield* checkpoints.open(path)
-          expect(dumpView(copy.latest)).toEqual(before)
-          yield* copy.write(new WriteBatch().deleteFrom("lock", bytes()), noSync)
-          expect(engine.latest.get("lock", bytes(0, 1))).toBeDefined()
-          expect(yield* failureReason(engine.checkpoint(path))).toBe("io")
-        }))
-    }
   })
-}
-
-const exactBytes = (view: ReadView, range: { readonly start: Uint8Array; readonly end: Uint8Array }): number => {
-  let sum = 0
-  for (const cf of ["default", "lock", "write"] as const) {
-    view.scan(cf, { ...range, limit: Number.MAX_SAFE_INTEGER }, (k, v) => {
-      sum += k.length + v.length
-    })
-  }
-  return sum
 }

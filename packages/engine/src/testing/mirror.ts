@@ -1,11 +1,11 @@
 /**
  * Runs two engines behind one interface, to compare them. Every call is made on both engines. It throws if the results
- * differ, and otherwise returns the first engine's result. Estimates (sizes, split keys) may differ, and are only
- * checked for validity.
+ * differ, and otherwise returns the first engine's result. Size estimates may differ, and are only checked for
+ * validity.
  */
 import { Effect, Exit, Scope } from "effect"
 import type { ColumnFamily } from "../ColumnFamily.ts"
-import type { EngineService, KeyRange, ReadView, ScanOptions, Visit } from "../Engine.ts"
+import type { EngineService, ReadView, ScanOptions, Visit } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
 import type { GroupLog, LogEntry, RaftLogService } from "../RaftLog.ts"
 import { batchOf } from "./arbitraries.ts"
@@ -106,19 +106,7 @@ const collect = (view: ReadView, cf: ColumnFamily, options: ScanOptions): Array<
   return entries
 }
 
-/** Throws if there are more than `maxKeys` keys, or if they are not ascending or not strictly inside the range. */
-export const checkSplitKeys = (range: KeyRange, keys: ReadonlyArray<Uint8Array>, maxKeys: number): void => {
-  if (keys.length > maxKeys) throw new Error(`splitKeys: ${keys.length} keys, at most ${maxKeys} allowed`)
-  for (let i = 0; i < keys.length; i++) {
-    const key = keys[i]!
-    const above = i === 0 ? range.start : keys[i - 1]!
-    const inside = Buffer.compare(key, above) > 0 && (range.end.length === 0 || Buffer.compare(key, range.end) < 0)
-    if (!inside)
-      throw new Error(`splitKeys: ${hex(key)} after ${hex(above)} in [${hex(range.start)}, ${hex(range.end)})`)
-  }
-}
-
-const kindOf = (a: { readonly kind: string }, b: { readonly kind: string }): string => `mirror(${a.kind},${b.kind})`
+const kindOf = (a: EngineService, b: EngineService): string => `mirror(${a.kind},${b.kind})`
 
 /** Both engines must have the same entries when the mirror is made. The mirror does not close them. */
 export const makeMirrorEngine = (a: EngineService, b: EngineService): EngineService => ({
@@ -143,13 +131,6 @@ export const makeMirrorEngine = (a: EngineService, b: EngineService): EngineServ
     }
     return estimates[0]!
   },
-  splitKeys: (range, pieceBytes, maxKeys) => {
-    const first = a.splitKeys(range, pieceBytes, maxKeys)
-    checkSplitKeys(range, first, maxKeys)
-    checkSplitKeys(range, b.splitKeys(range, pieceBytes, maxKeys), maxKeys)
-    return first
-  },
-  checkpoint: (path) => Effect.andThen(a.checkpoint(`${path}/first`), b.checkpoint(`${path}/second`)),
   stats: () => ({ ...a.stats(), kind: kindOf(a, b) })
 })
 
@@ -162,7 +143,6 @@ const printLog = (log: GroupLog | undefined): string =>
 
 /** Like `makeMirrorEngine`, for two raft logs. */
 export const makeMirrorRaftLog = (a: RaftLogService, b: RaftLogService): RaftLogService => ({
-  kind: kindOf(a, b),
   append: (groups) => bothEffects("append", a.append(groups), b.append(groups)),
   group: (groupId) =>
     both(
@@ -200,6 +180,6 @@ export const makeMirrorRaftLog = (a: RaftLogService, b: RaftLogService): RaftLog
     if (first.entries !== second.entries || first.groups !== second.groups) {
       throw differ("stats", `${first.entries} entries`, `${second.entries} entries`)
     }
-    return { ...first, kind: kindOf(a, b) }
+    return first
   }
 })

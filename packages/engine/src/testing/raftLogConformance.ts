@@ -53,7 +53,7 @@ export const raftLogConformance = (name: string, harness: RaftLogHarness): void 
         expect(log.groups()).toEqual([])
         expect(log.group(1)).toBeUndefined()
         expect(log.term(1, 0)).toBeUndefined()
-        expect(log.stats()).toMatchObject({ kind: log.kind, entries: 0, groups: 0 })
+        expect(log.stats()).toMatchObject({ entries: 0, groups: 0 })
       }))
 
     it("entries, state and bounds of several groups in one append", (log) =>

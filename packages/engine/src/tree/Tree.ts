@@ -4,7 +4,7 @@
  * Each node carries the ownership token (`edit`) of the tree that created it. A tree changes the nodes that it owns in
  * place, and copies any other node on the path of a write. Without clones, a write therefore allocates only its entry.
  * `clone` is O(1): both trees share the root and get new tokens. Each node stores the count and bytes of the entries
- * below it, so the size and the split keys of a range need no scan.
+ * below it, so the size of a range needs no scan.
  *
  * In an inner node `keys[i]` is a lower bound of all keys below `children[i]`; `keys[0]` is not used.
  *
@@ -244,18 +244,6 @@ export class Tree {
     const at = lowerBound(node, key)
     into.count += at
     for (let i = 0; i < at; i++) into.bytes += node.keys[i]!.length + node.values[i]!.length
-  }
-
-  /** The key at position `rank`, counted from 0 in key order. */
-  keyAt(rank: number): Uint8Array {
-    if (rank < 0 || rank >= this.root.count) throw new Error(`Tree.keyAt: rank ${rank} of ${this.root.count}`)
-    let node = this.root
-    while (!node.leaf) {
-      let index = 0
-      while (rank >= node.children[index]!.count) rank -= node.children[index++]!.count
-      node = node.children[index]!
-    }
-    return node.keys[rank]!
   }
 
   /** Throws if order, bounds, sums or depths of the tree are wrong. Slow; for tests. */

@@ -52,7 +52,7 @@ const numbered = (n: number) => Uint8Array.of((n >> 8) & 255, n & 255)
 /** Small nodes make deep trees with few entries. */
 const nodeSize = fc.constantFrom(undefined, 4, 8)
 
-test("random changes, scans, ranks and sums agree with a sorted array; clones do not change", async () => {
+test("random changes, scans and sums agree with a sorted array; clones do not change", async () => {
   await fc.assert(
     fc.property(
       nodeSize,
@@ -110,9 +110,6 @@ test("random changes, scans, ranks and sums agree with a sorted array; clones do
         tree.addBelow(start, sums)
         const below = twin.entries.filter(([at]) => compareBytes(at, start) < 0)
         expect(sums).toEqual({ count: below.length, bytes: below.reduce((n, [k, v]) => n + k.length + v.length, 0) })
-        for (const rank of [0, below.length, twin.entries.length - 1]) {
-          if (rank >= 0 && rank < twin.entries.length) expect(tree.keyAt(rank)).toEqual(twin.entries[rank]![0])
-        }
         for (const [at, value] of twin.entries.slice(0, 50)) expect(tree.get(at)).toEqual(value)
         expect(tree.get(Uint8Array.of(7, 7, 7, 7))).toBeUndefined()
       }
