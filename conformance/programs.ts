@@ -1,10 +1,14 @@
 /** The programs with real clients: how each is built, on which cluster it runs, and how its results are counted. */
 
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { commandOf } from "@reefkv/process/testing"
 import { commits, lockings, type Offers } from "./ledgerJudge.ts"
 
-/** Commands that must answer for a language's programs to be run. */
+/** client-py 0.0.4 has wheels for this version of Python only, and no source package. */
+const python = `python${readFileSync(join(import.meta.dir, "python/.python-version"), "utf8").trim()}`
+
+/** Commands that must answer, in the language's folder, for its programs to be run. */
 export const languages = {
   go: [["go", "version"]],
   java: [
@@ -12,7 +16,7 @@ export const languages = {
     ["mvn", "--version"]
   ],
   // Debian has `ensurepip`, which a virtual environment needs, in a package of its own.
-  python: [["python3", "-c", "import ensurepip, venv"]],
+  python: [[python, "-c", "import ensurepip, venv"]],
   rust: [["cargo", "--version"]]
 } as const satisfies Record<string, ReadonlyArray<ReadonlyArray<string>>>
 export type Language = keyof typeof languages
@@ -42,9 +46,18 @@ export const builds = {
     language: "java",
     folder: folder("java"),
     commands: (output) => [
-      ["mvn", "-q", "-B", "-Dstyle.color=never", "dependency:copy-dependencies", `-DoutputDirectory=${output}`],
+      [
+        "mvn",
+        "-q",
+        "-B",
+        "-Dstyle.color=never",
+        "validate",
+        "dependency:copy-dependencies",
+        `-DoutputDirectory=${output}`
+      ],
       [
         "javac",
+        "--release=25",
         "-cp",
         join(output, "*"),
         "-d",
@@ -62,7 +75,7 @@ export const builds = {
     language: "python",
     folder: folder("python"),
     commands: (output) => [
-      ["python3", "-m", "venv", output],
+      [python, "-m", "venv", "--clear", output],
       [join(output, "bin", "pip"), "install", "--quiet", "--disable-pip-version-check", "-r", "requirements.txt"]
     ]
   },

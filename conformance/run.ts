@@ -66,15 +66,14 @@ const isBuilt = (name: BuildName, installed: ReadonlyArray<Language>): boolean =
 
 const seconds = (sinceMs: number): string => `${((performance.now() - sinceMs) / 1000).toFixed(1)} s`
 
-const isInstalled = async (language: Language): Promise<boolean> => {
+/** The first of the language's commands that does not answer. */
+const failingCommandOf = async (language: Language): Promise<string | undefined> => {
+  const options = { cwd: join(import.meta.dir, language), stdout: "ignore", stderr: "ignore" } as const
   for (const command of languages[language]) {
-    try {
-      if ((await Bun.spawn([...command], { stdout: "ignore", stderr: "ignore" }).exited) !== 0) return false
-    } catch {
-      return false
-    }
+    if (Bun.which(command[0]) === null || (await Bun.spawn([...command], options).exited) !== 0)
+      return command.join(" ")
   }
-  return true
+  return undefined
 }
 
 /** Returns the builds that failed. */
@@ -174,8 +173,9 @@ if (wanted.length === 0) {
 }
 const installed: Array<Language> = []
 for (const language of wanted) {
-  if (await isInstalled(language)) installed.push(language)
-  else console.log(`skipped: ${language} is not installed, so its clients were not run`)
+  const failing = await failingCommandOf(language)
+  if (failing === undefined) installed.push(language)
+  else console.log(`skipped: the clients for ${language} were not run, because \`${failing}\` fails`)
 }
 if (installed.length === 0) process.exit(0)
 const failedBuilds = process.argv.includes("--built") ? new Set<BuildName>() : await buildAll(installed)

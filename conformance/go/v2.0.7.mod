@@ -1,6 +1,6 @@
 module reefkv.example/conformance
 
-go 1.25.0
+go 1.27
 
 require github.com/tikv/client-go/v2 v2.0.7
 

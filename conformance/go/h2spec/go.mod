@@ -1,6 +1,6 @@
 module reefkv.example/h2spec
 
-go 1.25.12
+go 1.27
 
 require (
 	github.com/fatih/color v1.19.0 // indirect

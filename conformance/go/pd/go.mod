@@ -1,6 +1,6 @@
 module reefkv.example/pd
 
-go 1.25.12
+go 1.27
 
 require github.com/tikv/pd/client v0.0.0-20260805103528-afa43111d149
 

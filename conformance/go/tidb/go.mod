@@ -2,4 +2,4 @@
 // of this runs in a test with a real cluster, except BatchGet, which is client-go's own. See suites.ts.
 module github.com/pingcap/tidb
 
-go 1.25.12
+go 1.27

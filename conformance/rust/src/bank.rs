@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::index::sample;
-use rand::Rng;
 use tikv_client::transaction::ResolveLocksOptions;
 use tikv_client::{Error, KvPair, Result, Transaction};
 use tokio::time::{sleep, timeout};
 
-use crate::client::{optimistic, patient, pessimistic, Transactions};
+use crate::client::{Transactions, optimistic, patient, pessimistic};
 
 const ACCOUNTS: usize = 60;
 const START_BALANCE: i64 = 100;
@@ -62,16 +62,16 @@ async fn transfer(
 async fn work(t: &Transactions, mut random: StdRng, end: Instant, counts: &Counts) -> Result<()> {
     while Instant::now() < end {
         let chosen = sample(&mut random, ACCOUNTS, 2);
-        let (from, to, amount) = (chosen.index(0), chosen.index(1), random.gen_range(0..10));
-        let (is_pessimistic, is_async): (bool, bool) = random.gen();
+        let (from, to, amount) = (chosen.index(0), chosen.index(1), random.random_range(0..10));
+        let (is_pessimistic, is_async): (bool, bool) = random.random();
         let mut options = if is_pessimistic { pessimistic() } else { optimistic() };
         if is_async {
             options = options.use_async_commit();
         }
         let mut txn = t.client.begin_with_options(options).await?;
         // Readers of this client do not finish abandoned async commits.
-        if !is_pessimistic && !is_async && random.gen_ratio(1, ABANDONED) {
-            let stop = Duration::from_millis(random.gen_range(1..30));
+        if !is_pessimistic && !is_async && random.random_ratio(1, ABANDONED) {
+            let stop = Duration::from_millis(random.random_range(1..30));
             let _ = timeout(stop, transfer(t, &mut txn, is_pessimistic, from, to, amount)).await;
             counts.abandoned.fetch_add(1, Relaxed);
         } else if transfer(t, &mut txn, is_pessimistic, from, to, amount).await.is_ok() {

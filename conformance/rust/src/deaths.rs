@@ -6,7 +6,8 @@ use crate::client::optimistic;
 
 pub async fn run(address: &str, dies: bool, names: &[String]) -> Result<()> {
     fail::cfg("before-commit-secondary", "return(0)").expect("the fail point has a valid action");
-    let client = TransactionClient::new_with_config(vec![address], Config::default().with_timeout(crate::REQUEST_LIMIT)).await?;
+    let client =
+        TransactionClient::new_with_config(vec![address], Config::default().with_timeout(crate::REQUEST_LIMIT)).await?;
     for name in names {
         let mut txn = client.begin_with_options(optimistic().use_async_commit()).await?;
         for key in [format!("z/{name}"), format!("a/{name}")] {

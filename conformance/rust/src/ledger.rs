@@ -4,7 +4,8 @@
 use tikv_client::{CheckLevel, Config, Error, Result, TransactionClient, TransactionOptions};
 
 pub async fn run(address: &str) -> Result<()> {
-    let client = TransactionClient::new_with_config(vec![address], Config::default().with_timeout(crate::REQUEST_LIMIT)).await?;
+    let client =
+        TransactionClient::new_with_config(vec![address], Config::default().with_timeout(crate::REQUEST_LIMIT)).await?;
     println!("ledger ready");
     for line in std::io::stdin().lines() {
         let (client, line) = (client.clone(), line?);

@@ -71,7 +71,9 @@ async fn main() {
         }
     }
     let Some(Options { address, is_raw, is_failover, seed, keyspace, only }) = options() else {
-        eprintln!("usage: reefkv-conformance ADDRESS raw|transactions|failover [--seed N] [--keyspace NAME] [--only TEXT]");
+        eprintln!(
+            "usage: reefkv-conformance ADDRESS raw|transactions|failover [--seed N] [--keyspace NAME] [--only TEXT]"
+        );
         std::process::exit(2);
     };
     println!("client-rust 0.4.0, keyspace {}, seed {seed}", keyspace.as_deref().unwrap_or("none"));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tikv_client::{Error, Result, TimestampExt, Transaction};
 use tokio::time::{sleep, timeout};
 
-use crate::client::{optimistic, pessimistic, Transactions};
+use crate::client::{Transactions, optimistic, pessimistic};
 use crate::suite::key_error;
 
 /// Tries again with a newer timestamp after a conflict, as a SQL statement does: a lock that was waited for is refused

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt, TryStreamExt};
+use rand::RngExt;
 use rand::seq::SliceRandom;
-use rand::Rng;
 use tikv_client::{ColumnFamily, Error, KvPair, RawClient, Result};
 use tokio::time::sleep;
 
@@ -75,8 +75,8 @@ async fn scan(s: &Suite, client: &RawClient) -> Result<()> {
     s.equal(keys.len(), KEYS, "keys of a scan");
     let mut random = s.random(2);
     for _ in 0..WINDOWS {
-        let from = random.gen_range(0..KEYS);
-        let limit = random.gen_range(1..=KEYS - from);
+        let from = random.random_range(0..KEYS);
+        let limit = random.random_range(1..=KEYS - from);
         let found = client.scan(s.key(from)..s.named("~"), limit as u32).await?;
         check_pairs(s, &found, from..from + limit, "scan with a limit");
     }
@@ -95,9 +95,9 @@ async fn scan(s: &Suite, client: &RawClient) -> Result<()> {
 async fn scan_reverse(s: &Suite, client: &RawClient) -> Result<()> {
     let mut random = s.random(3);
     for _ in 0..WINDOWS {
-        let from = random.gen_range(0..KEYS - 20);
-        let to = from + random.gen_range(1..20);
-        let limit = random.gen_range(1..=to - from);
+        let from = random.random_range(0..KEYS - 20);
+        let to = from + random.random_range(1..20);
+        let limit = random.random_range(1..=to - from);
         if s.cluster.has_border(&s.key(from), &s.key(to))? {
             continue;
         }

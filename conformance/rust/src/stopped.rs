@@ -4,7 +4,7 @@
 use tikv_client::transaction::{HeartbeatOption, ResolveLocksOptions};
 use tikv_client::{Error, Result, TimestampExt, TransactionOptions};
 
-use crate::client::{optimistic, patient, pessimistic, Transactions, PATIENT};
+use crate::client::{PATIENT, Transactions, optimistic, patient, pessimistic};
 
 const KEYS: usize = 100;
 /// Writes keys that lie in several regions, with a client that stops at `place`. Returns the start of the transaction.

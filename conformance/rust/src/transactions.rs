@@ -4,11 +4,11 @@ use std::collections::HashSet;
 
 use futures::future::try_join_all;
 use futures::stream::{self, StreamExt, TryStreamExt};
-use rand::Rng;
+use rand::RngExt;
 use tikv_client::transaction::Mutation;
 use tikv_client::{Error, KvPair, Result, TimestampExt};
 
-use crate::client::{optimistic, pessimistic, Transactions};
+use crate::client::{Transactions, optimistic, pessimistic};
 use crate::suite::key_error;
 use crate::{bank, pessimistic, stopped};
 
@@ -70,9 +70,9 @@ impl Transactions {
 
         let mut random = s.random(11);
         for _ in 0..WINDOWS {
-            let from = random.gen_range(0..KEYS);
-            let to = random.gen_range(from + 1..=KEYS);
-            let limit = random.gen_range(1..=to - from);
+            let from = random.random_range(0..KEYS);
+            let to = random.random_range(from + 1..=KEYS);
+            let limit = random.random_range(1..=to - from);
             let range = s.key(from)..s.key(to);
             self.check_pairs(view.scan(range.clone(), limit as u32).await?, from..from + limit, "scan with a limit");
             let found = view.scan_reverse(range.clone(), limit as u32).await?;

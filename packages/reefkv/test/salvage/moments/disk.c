@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static _Atomic int is_watching, lacks_descriptors;
+static _Atomic bool is_watching, lacks_descriptors;
 static char root[PATH_MAX], target[PATH_MAX], copy[PATH_MAX];
 static int calls_before_target;
 static FILE *list;
@@ -32,23 +32,23 @@ void watch(const char *directory, const char *list_path, const char *call, int e
   snprintf(copy, sizeof copy, "%s", copy_path);
   calls_before_target = earlier;
   list = fopen(list_path, "we");
-  if (list == NULL) abort();
-  is_watching = 1;
+  if (list == nullptr) abort();
+  is_watching = true;
 }
 
 void unwatch(void) {
   pthread_mutex_lock(&mutex);
-  is_watching = lacks_descriptors = 0;
+  is_watching = lacks_descriptors = false;
   fclose(list);
   pthread_mutex_unlock(&mutex);
 }
 
 /* Another process copies, because closing a file in this one would release SQLite's locks on it. */
 static void copy_root(void) {
-  char *args[] = {"cp", "-a", root, copy, NULL}, *no_variables[] = {NULL};
+  char *args[] = {"cp", "-a", root, copy, nullptr}, *no_variables[] = {nullptr};
   pid_t pid;
-  if (posix_spawnp(&pid, "cp", NULL, NULL, args, no_variables) != 0) abort();
-  while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) {}
+  if (posix_spawnp(&pid, "cp", nullptr, nullptr, args, no_variables) != 0) abort();
+  while (waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {}
 }
 
 static int is_watched(const char *path) { return is_watching && strncmp(path, root, strlen(root)) == 0; }
@@ -107,7 +107,7 @@ static int loses_write(int fd, const void *bytes, size_t size, off_t at) {
 /* From the chosen call until `unwatch`, no watched file or folder can be opened. */
 int fails_open(const char *path) {
   if (!is_watched(path) || !(lacks_descriptors || note("open", path, 0, 0, 0, 0))) return 0;
-  lacks_descriptors = 1;
+  lacks_descriptors = true;
   errno = EMFILE;
   return 1;
 }
@@ -122,7 +122,7 @@ int open(const char *path, int flags, ...) {
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 DIR *opendir(const char *path) {
   int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  return fd < 0 ? NULL : fdopendir(fd);
+  return fd < 0 ? nullptr : fdopendir(fd);
 }
 
 ssize_t read(int fd, void *bytes, size_t size) {

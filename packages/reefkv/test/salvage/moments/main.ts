@@ -19,7 +19,7 @@ import { scratch } from "../support.ts"
 using files = scratch()
 const root = realpathSync(files.root)
 const library = join(root, "disk.so")
-execFileSync("cc", ["-shared", "-fPIC", "-pthread", "-o", library, join(import.meta.dir, "disk.c")], {
+execFileSync("cc", ["-std=c23", "-shared", "-fPIC", "-pthread", "-o", library, join(import.meta.dir, "disk.c")], {
   stdio: "inherit"
 })
 const sweep = Bun.spawn([process.execPath, join(import.meta.dir, "sweep.ts"), root, ...process.argv.slice(2)], {
