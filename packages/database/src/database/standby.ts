@@ -127,7 +127,7 @@ const recheckingViolations = (store: ByteStore, isStandby: () => boolean): ByteS
 
 const timedOut = ({ archive }: CatchUp, lastProblem: string | undefined): KvError => {
   const cause = lastProblem === undefined ? "" : `: ${lastProblem}`
-  const message = `transaction: timed out while this standby was catching up with ${archive}${cause}; nothing was written`
+  const message = `transaction: timed out while this standby was catching up with ${archive}${cause}; nothing was written. A transaction that only reads and may see older data needs no archive: use db.snapshot(), or pass isolation: "snapshot"`
   return new KvError({ reason: "unavailable", message: terminalLine(message) })
 }
 

@@ -23,6 +23,8 @@ export class Contention {
    * retry (RerunLock.ts).
    */
   advice: string | undefined
+  /** The ways out of a conflict on `readKey`. They are appended to an error that names this key. */
+  readAdvice: string | undefined
 
   onWaited(key: Uint8Array, ms: number): void {
     this.key = key
@@ -34,15 +36,17 @@ export class Contention {
    * changed.
    */
   named(error: KvError): KvError {
-    const { advice, attempts, key, waitedMs } = this
+    const { attempts, key, readKey, waitedMs } = this
     if (key === undefined || error.code !== undefined) return error
+    const keyHex = error.keyHex ?? hex(key)
+    const advice = (readKey !== undefined && hex(readKey) === keyHex ? this.readAdvice : undefined) ?? this.advice
     const where = error.keyHex === undefined ? ` at ${printable(key)}` : ""
     const tried = attempts === 1 ? "1 attempt" : `${attempts} attempts`
     return new KvError({
       reason: error.reason,
       code: "contention",
       message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice === undefined ? "" : `. ${advice}`}`,
-      keyHex: error.keyHex ?? hex(key),
+      keyHex,
       cause: error.cause
     })
   }

@@ -73,7 +73,7 @@ const runSteps = Effect.fnUntraced(function* (
   if (decision.type === "Failed" && decision.error.reason === "exists") {
     // Validate before the clean-up, because a writer that waits for the locks would make the view look stale.
     const cleanedUp = Effect.sync(() => cleanUp(txn, plan, progress, decision))
-    return (yield* Effect.ensuring(Effect.mapError(staleViewOfFailure(txn), notCommitted), cleanedUp)) ?? decision
+    return (yield* Effect.ensuring(staleViewOfFailure(txn), cleanedUp)) ?? decision
   }
   cleanUp(txn, plan, progress, decision)
   return decision

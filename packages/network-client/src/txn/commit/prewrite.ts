@@ -6,7 +6,7 @@
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
-import { conflictAt, existsAlready, isAboutRequest, mustRead, refusalOf } from "../contract/txnErrors.ts"
+import { conflictAt, existsAlready, isAboutRequest, mustRead, refusalOf, reservedKeyOf } from "../contract/txnErrors.ts"
 import { LockWait } from "../locks/LockWait.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
@@ -109,6 +109,8 @@ const handleRefusals = Effect.fnUntraced(function* (
       mustGiveWay(txn, plan, one, { blocksOthers, isConfirmed, pausedMs: wait.pausedMs })
     )
     if (lock === undefined) return undefined
+    const reservedKey = reservedKeyOf(txn.parts.routing.codec, lock)
+    if (reservedKey !== undefined) return txn.lostToReservation(lock, reservedKey)
     const holder = lock.lockVersion > plan.startTs ? "a newer" : "another"
     return txn.lostTo(
       lock.lockVersion,

@@ -1,9 +1,9 @@
 /**
  * Transactions: several reads and writes that happen together or not at all, on keys anywhere in the cluster.
  *
- * All reads of a transaction see the state at its start, and it commits only if no other transaction has written one of its keys
- * since. With the default isolation, "snapshot", two transactions can still read what the other writes, and both commit ("write
- * skew"). The isolation "serializable" prevents that for all reads, and `getForUpdate` and `lock` for the keys that they lock.
+ * All reads of a transaction see the state at its start, and it commits only if no other transaction has changed what it has
+ * read or written. The isolation "snapshot" checks only the written keys, so two transactions can read what the other writes,
+ * and both commit ("write skew"). `getForUpdate` and `lock` prevent that for the keys that they lock.
  */
 import { Context, type Effect, type Stream } from "effect"
 import type { Block, BlockSince } from "../../backup/blocks.ts"

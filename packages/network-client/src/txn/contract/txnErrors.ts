@@ -1,5 +1,5 @@
 /** Creates the errors of transactions, and converts the stores' errors. */
-import { hex, isBytes, isOverLimit, type kvrpcpb, printable } from "@reefkv/wire"
+import { hex, isBytes, isOverLimit, type KeyCodec, type kvrpcpb, printable } from "@reefkv/wire"
 import { codeOfText } from "@reefkv/wire/internal"
 import { explained, invalidArgument, KvError, reasonOfText } from "../../contract/KvError.ts"
 import { withVersionAdvice } from "../../keyForm/refusals.ts"
@@ -40,6 +40,13 @@ export const conflictAt = (key: Uint8Array | undefined, why: string): KvError =>
     ...(key === undefined ? {} : { keyHex: hex(key) })
   })
 }
+
+/** Returns the key of a prewrite that met this lock because the key is reserved, and otherwise undefined. */
+export const reservedKeyOf = (codec: KeyCodec, { reservedKey }: kvrpcpb.LockInfo): Uint8Array | undefined =>
+  reservedKey.length === 0 ? undefined : codec.decodeKey(reservedKey)
+
+export const reservedAt = (key: Uint8Array): KvError =>
+  conflictAt(key, "had to wait for another transaction, which has reserved a range that it reads")
 
 /**
  * Creates the error that makes the function run again, after it inserted keys without first reading them

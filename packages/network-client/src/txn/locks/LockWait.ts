@@ -13,7 +13,7 @@ import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import { Backoff } from "../../time/backoff.ts"
 import { answerDeadlineMs, type Call } from "../call/Call.ts"
-import { conflictAt } from "../contract/txnErrors.ts"
+import { conflictAt, reservedAt, reservedKeyOf } from "../contract/txnErrors.ts"
 import { type Locking, pessimisticLockCommand } from "../requests/commands.ts"
 import type { TxnRequests } from "../requests/TxnRequests.ts"
 import type { ClearLocks } from "./clearLocks.ts"
@@ -132,21 +132,25 @@ export class LockWait {
   heldOf(locks: ReadonlyArray<kvrpcpb.LockInfo>): Effect.Effect<kvrpcpb.LockInfo | undefined, KvError> {
     const [first] = locks
     if (first === undefined) return Effect.undefined
-    this.count(this.parts.routing.codec.decodeKey(first.key))
+    const { codec } = this.parts.routing
+    this.count(reservedKeyOf(codec, first) ?? codec.decodeKey(first.key))
     return Effect.map(this.clearLocks(locks, undefined, this.call.time.deadlineMs), ({ held }) => held)
   }
 
   /** Prepares the next request for a key that a running transaction has locked. Fails if waiting is of no use. */
-  pass({ key: stored, lockVersion }: kvrpcpb.LockInfo): Effect.Effect<void, KvError> {
+  pass(lock: kvrpcpb.LockInfo): Effect.Effect<void, KvError> {
     const { contention, nesting, time } = this.call
     const { codec, runner } = this.parts.routing
-    const key = codec.decodeKey(stored)
+    const key = codec.decodeKey(lock.key)
+    const reservedKey = reservedKeyOf(codec, lock)
     nesting.releaseRerunLocksAt(key)
-    const mistake = nesting.checkWait(key, lockVersion, time.startMs, runner.nowMs())
+    const mistake = nesting.checkWait(reservedKey ?? key, lock.lockVersion, time.startMs, runner.nowMs())
     if (mistake !== undefined) return Effect.fail(mistake)
     const stayed = (): KvError => {
-      this.count(key)
-      return contention.named(conflictAt(key, "stayed locked by another transaction"))
+      this.count(reservedKey ?? key)
+      return contention.named(
+        reservedKey === undefined ? conflictAt(key, "stayed locked by another transaction") : reservedAt(reservedKey)
+      )
     }
     if (runner.nowMs() + leftMsMin >= time.deadlineMs) return Effect.fail(stayed())
     // Skip the backoff if the store queued the request, because the transaction would be out of that queue while it

@@ -6,7 +6,7 @@
 import { keyInRange, mapKey } from "@reefkv/wire"
 import { slabCopy } from "@reefkv/wire/internal"
 import { own } from "../../contract/Bytes.ts"
-import { invalidArgument, KvError, nothingWritten } from "../../contract/KvError.ts"
+import { KvError, nothingWritten } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"
 import type { Entry, Isolation } from "../../contract/options.ts"
 import { endId, RangeSet } from "../buffer/RangeSet.ts"
@@ -190,13 +190,11 @@ export class ReadSet {
 
   overflowError(isolation: Isolation = "serializable"): KvError {
     const { keyBytesMax, readsMax } = this.bounds
-    if (isolation === "snapshot") {
-      const message = `transaction: it has too many references to check${nothingWritten}. The limit is ${readsMax} reads, with ${keyBytesMax} bytes of keys. Write or delete fewer rows at a time`
-      return new KvError({ reason: "invalid-argument", code: "too-large", message })
-    }
-    return invalidArgument(
-      `transaction: it has read too much for serializable isolation${nothingWritten}. The limit is ${readsMax} single keys and pages of scans, with ${keyBytesMax} bytes of keys. Read ranges instead of single keys, divide the work, or use isolation "snapshot"`
-    )
+    const message =
+      isolation === "snapshot"
+        ? `transaction: it has too many references to check${nothingWritten}. The limit is ${readsMax} reads, with ${keyBytesMax} bytes of keys. Write or delete fewer rows at a time`
+        : `transaction: it has read too much for serializable isolation${nothingWritten}. The limit is ${readsMax} single keys and pages of scans, with ${keyBytesMax} bytes of keys. Read ranges instead of single keys, divide the work, or pass isolation: "snapshot"`
+    return new KvError({ reason: "invalid-argument", code: "too-large", message })
   }
 
   private admit(keyBytes: number): boolean {
