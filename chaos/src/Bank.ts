@@ -71,7 +71,7 @@ export class Bank {
         tx.put(from, String(source - amount))
         tx.put(to, String(target + amount))
       },
-      { timeoutMs: transferTimeoutMs }
+      { isolation: "snapshot", timeoutMs: transferTimeoutMs }
     )
     this.transfers++
   }

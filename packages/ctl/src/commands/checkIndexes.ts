@@ -1,6 +1,6 @@
 /** `check-indexes [collection]`: compares the indexes of collections with their rows. */
 import { KvError } from "@reefkv/client"
-import { makeKv, restoreChecks } from "@reefkv/client/internal"
+import { restoreChecks } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
 import {
   collectionNamed,
@@ -18,6 +18,7 @@ import { CtlError } from "../CtlError.ts"
 import { clients } from "../client.ts"
 import { switchFlag } from "../flags.ts"
 import { print } from "../root.ts"
+import { toolStore } from "../toolStore.ts"
 
 const awaited = <A>(run: () => Promise<A>) =>
   Effect.tryPromise({
@@ -67,8 +68,7 @@ export const checkIndexes = Command.make(
         message: "the restore of this database is not finished. Wait for it, or run it again"
       })
     }
-    // The close function does nothing, because the command's scope closes the clients.
-    const { transaction } = makeKv(both, async () => {})
+    const { transaction } = toolStore(both)
     const reports = yield* Effect.forEach(names, (name) => awaited(() => compareIndexes(transaction, name, { repair })))
     const json = reports.map((report) => ({
       ...report,

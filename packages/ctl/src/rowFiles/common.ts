@@ -1,7 +1,7 @@
 /** Flags and helpers that `export --collection` and `import --collection` share. */
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
-import { makeKv, restoreChecks } from "@reefkv/client/internal"
+import { restoreChecks } from "@reefkv/client/internal"
 import { terminalLine } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Option } from "effect"
@@ -10,6 +10,7 @@ import { CtlError } from "../CtlError.ts"
 import { clients } from "../client.ts"
 import { openDirectory } from "../directory.ts"
 import { root } from "../root.ts"
+import { toolStore } from "../toolStore.ts"
 import type { RowStore } from "../transfer/options.ts"
 
 export const collectionFlags = {
@@ -86,7 +87,6 @@ export const openRowStore = Effect.fnUntraced(function* (options: { readonly may
       message: "the restore of this database is not finished. Wait for it, or run it again"
     })
   }
-  // The close function does nothing, because the command's scope closes the clients.
-  const rowStore: RowStore = { store: makeKv(both, async () => {}), isEmbedded: Option.isSome(data) }
+  const rowStore: RowStore = { store: toolStore(both), isEmbedded: Option.isSome(data) }
   return { reads: both.txn.snapshot(), rowStore }
 })

@@ -2,12 +2,12 @@
  * Makes the indexes of a salvaged database agree with its rows. Only rows and index entries within a lost range can
  * disagree.
  */
-import { makeKv } from "@reefkv/client/internal"
 import { type Range, shapeKey } from "@reefkv/format/internal"
 import { compareIndexes, findNames, findShapes, Suspects, sourceLine } from "@reefkv/format/internal/browse"
 import { Effect } from "effect"
 import { onFile } from "../CtlError.ts"
 import { openDirectory } from "../directory.ts"
+import { toolStore } from "../toolStore.ts"
 import { replaceShape } from "./replaceShape.ts"
 
 /**
@@ -15,7 +15,7 @@ import { replaceShape } from "./replaceShape.ts"
  */
 export const repairIndexes = Effect.fnUntraced(function* (directory: string, losses: ReadonlyArray<Range>) {
   const clients = yield* openDirectory(directory)
-  const store = makeKv(clients, async () => {})
+  const store = toolStore(clients)
   const { transaction } = store
   const suspects = new Suspects(losses)
 

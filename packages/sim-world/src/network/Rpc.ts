@@ -145,6 +145,7 @@ export class Rpc {
             to: from,
             label: labels.answer.label,
             mark: markAlso(labels.answer.mark, answer.length),
+            answer,
             kind: "call",
             size: answer.length,
             onRefused: undefined,

@@ -32,6 +32,11 @@ export class CommitCounts {
         else this.count(startVersion, tryOnePc ? "onePhase" : useAsyncCommit ? "asyncCommits" : "twoPhases")
         break
       }
+      case "KvPessimisticLock": {
+        const { reserved, startVersion } = decode(kvrpcpb.PessimisticLockRequest, bytes)
+        if (reserved.length > 0) this.count(startVersion, "reservations")
+        break
+      }
       case "KvGet":
         this.onRead(client, decode(kvrpcpb.GetRequest, bytes))
         break
@@ -50,6 +55,14 @@ export class CommitCounts {
         const { startVersion } = decode(kvrpcpb.BatchRollbackRequest, bytes)
         if (this.counted.get(startVersion)?.has("checks") === true) this.count(startVersion, "refusals")
       }
+    }
+  }
+
+  /** Counts the reservations that have refused a prewrite. */
+  onAnswer(label: string, bytes: Uint8Array): void {
+    if (!label.endsWith("/KvPrewrite answer")) return
+    for (const { locked } of decode(kvrpcpb.PrewriteResponse, bytes).errors) {
+      if (locked !== undefined && locked.reservedKey.length > 0) this.count(locked.lockVersion, "reservationsMet")
     }
   }
 

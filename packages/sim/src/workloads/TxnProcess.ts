@@ -20,7 +20,8 @@ export class TxnProcess {
   constructor(cluster: Cluster, name: string, options: Partial<ClientOptions>, hasFullFeed = false) {
     this.host = new Host(cluster.world, name)
     this.cluster = cluster
-    this.options = options
+    // Workloads that test serializable transactions ask for them. All others test the commit at the weaker level.
+    this.options = { isolation: "snapshot", ...options }
     this.hasFullFeed = hasFullFeed
   }
 

@@ -15,6 +15,7 @@ import { mix, small } from "./mix.ts"
 import { narrowLinks } from "./narrowLinks.ts"
 import { olderClients } from "./olderClients.ts"
 import { raw } from "./raw.ts"
+import { reservations } from "./reservations.ts"
 import { reshape } from "./reshape.ts"
 import { rot, rotOfTwo } from "./rot.ts"
 import { workloadsOf } from "./scenarios/calm.ts"
@@ -48,6 +49,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   olderClients,
   reshape,
   serializable,
+  reservations,
   lookups,
   watch,
   dual,

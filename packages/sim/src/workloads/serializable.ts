@@ -140,7 +140,7 @@ const operationsOf = (
       const isLocking = rng.chance(lockingTransactions)
       const shape = rng.pick(isSnapshotWriter ? [[write], [write, write]] : shapes)
       return {
-        options: isSnapshotWriter ? {} : { isolation },
+        options: { isolation: isSnapshotWriter ? "snapshot" : isolation },
         steps: (txn, reading) => shape.map((step) => step(txn, reading, isLocking))
       }
     }
