@@ -76,6 +76,18 @@ test("the function's own error is reported although its locked reads cannot be v
   expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(500)
 })
 
+test("the function's own error is reported although its unlocked reads cannot be validated", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const client = await world.connect(world.deliver)
+  const failed = client.transactionAsync(async (txn) => {
+    await world.run(txn.get("b"))
+    await world.run(txn.lock(["a"]))
+    world.isSchedulerDown = true
+    throw new Error("sold out")
+  })
+  expect(await failed.catch(({ message }) => message)).toBe("sold out")
+})
+
 test.each(["an", "na"])(
   "a call for a free key returns, although an earlier call for the keys %s waits",
   async (keys) => {

@@ -19,7 +19,7 @@ import { TxnProcess } from "./TxnProcess.ts"
 import { trouble } from "./trouble.ts"
 
 /** `slowReaders` is the share of transactions that read all lists, and then work for `workMs`. */
-const slowReaders = 0.15
+const slowReaders = 0.25
 const workMs = 60
 /** Share of quick writers that lock their key first. */
 const lockingWriters = 0.3
@@ -74,6 +74,8 @@ const writers = 2
 /** Inserts into a range without a pause, while a transaction that has read the range waits for the next insert. */
 const checkProgress = (run: Run): void => {
   const { cluster, world } = run
+  // Stop counting requests, so that the counts show what the first part has reached.
+  cluster.network.hand = undefined
   let [inserts, runs, isOver] = [0, 0, false]
   const start = (name: string, use: (client: TxnClientService) => Effect.Effect<unknown, KvError>) => {
     const call = { hasEnded: false }

@@ -7,6 +7,7 @@ import { bank } from "../../src/workloads/bank.ts"
 import { dual } from "../../src/workloads/dual.ts"
 import { lookups } from "../../src/workloads/lookups.ts"
 import { olderClients } from "../../src/workloads/olderClients.ts"
+import { reservations } from "../../src/workloads/reservations.ts"
 import { reshape } from "../../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../../src/workloads/serializable.ts"
 
@@ -45,6 +46,16 @@ test("serializable checks and refuses commits, beside writers that commit at onc
     missing = missing.filter((name) => !(counts[name] > 0))
   }
   expect(missing).toEqual([])
+}, 120_000)
+
+test("reservations hold writers up while leaders and regions change, and the reader of a busy range commits", () => {
+  const total = { reservationsMet: 0, commitsAfterReserving: 0, elections: 0, splits: 0, merges: 0 }
+  for (const seed of [1, 2, 3, 7]) {
+    const { counts, failure } = runSeed(reservations, seed)
+    expect(failure).toBeUndefined()
+    for (const name of Object.keys(total)) total[name] += counts[name] ?? 0
+  }
+  expect(Object.entries(total).filter(([, count]) => count < 3)).toEqual([])
 }, 120_000)
 
 test("the workload serializable has write skew if its transactions use snapshot isolation", () => {

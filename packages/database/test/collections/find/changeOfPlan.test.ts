@@ -93,10 +93,11 @@ test("a locked row that is newer than its index entries is matched by its value"
       await txn.lock([rowKeyOf("invoices", packKey(["a", 987]))])
       return body(txn)
     }, options)
-  const sums = await world.process({}, { transaction }).transaction(async (tx) => ({
+  const body = async (tx) => ({
     gained: await listOf(tx, 38).sum("cents"),
     lost: await tx.in(invoices).find({ customer: 37, cents: 1 }).sum("cents")
-  }))
+  })
+  const sums = await world.process({}, { transaction }).transaction(body, { isolation: "snapshot" })
   expect(sums).toEqual({ gained: 21, lost: 19 })
 })
 

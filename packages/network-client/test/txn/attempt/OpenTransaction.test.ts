@@ -92,12 +92,12 @@ describe("reads", () => {
     }
   )
 
-  test("the commit fails if the read set has overflowed", async () => {
+  test.each(["snapshot", "serializable"])("a %s commit fails if the read set has overflowed", async (isolation) => {
     const body = (txn) => {
       Object.assign(txn.recordedReads().readSet, { isOverflowed: true })
       txn.put("a", "1")
     }
-    expect(await scripted().run(body)).toMatchObject({ code: "too-large" })
+    expect(await scripted().run(body, { isolation })).toMatchObject({ code: "too-large" })
   })
 
   test.each([
