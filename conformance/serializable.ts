@@ -2,6 +2,7 @@
  * `bun serializable.ts ADDRESS GO_PROGRAM`: runs serializable transactions of our client beside ordinary transactions of client-go,
  * while regions split and leaders move. The output has the form that counts.ts reads.
  */
+import { setTimeout as sleep } from "node:timers/promises"
 import { connect, type Isolation, KvError, type KvTransaction, toText } from "@reefkv/client"
 import { findAnomaly, type Step, type TransactionRecord } from "../packages/sim/src/checkers/isolation.ts"
 import { Rng } from "../packages/sim/src/rng/index.ts"
@@ -13,6 +14,11 @@ const keysPerRound = 4
 const transactionsPerWorker = 4
 const ourWorkers = 4
 const goWorkers = 2
+/** Three runs suffice, unless a split or a new leader ends a reservation. */
+const reservingRunsMax = 6
+const slowRunMs = 1_000
+/** How long a reservation must hold Go up. */
+const blockedMs = 300
 
 const [address = "", goProgram = ""] = process.argv.slice(2)
 const kv = await connect(address, { timeoutMs: 60_000 })
@@ -68,6 +74,37 @@ const commitBetween = async (isolation: Isolation, expectedRuns: number): Promis
       check(runs === expectedRuns, `${key}: the transaction ran ${runs} times instead of ${expectedRuns}`)
     }
   }
+}
+
+/**
+ * Go inserts into a range during each run of a transaction that has read it. The third run has reserved the range, so
+ * Go's prewrite meets a lock on a key that it does not write. Go must wait, and commit afterwards.
+ */
+const blockGo = async (how: (typeof goCommits)[number], ending: "commit" | "throw"): Promise<void> => {
+  const range = `${prefix}reserved/${how}/${ending}/`
+  const insert = (run: number) => go.order(how, [`${range}${run}`], ["go"])
+  const thrown = new Error("the function gives up")
+  let [runs, inserts] = [0, 0]
+  let blocked: ReturnType<typeof insert> | undefined
+  const body = async (tx: KvTransaction) => {
+    const { length } = await tx.scan({ prefix: range }).toArray()
+    if (++runs <= 2) {
+      // A slow run earns the next one more time, so that a busy machine does not end the reservation early.
+      await Promise.all([insert(++inserts), sleep(runs === 2 ? slowRunMs : 0)])
+    } else if (blocked === undefined && runs <= reservingRunsMax) {
+      const inserting = insert(++inserts)
+      if ((await Promise.race([inserting, sleep(blockedMs)])) === undefined) blocked = inserting
+    }
+    if (blocked !== undefined && ending === "throw") throw thrown
+    tx.put(`${prefix}reports/${how}`, String(length))
+  }
+  const error = await kv.transaction(body).catch((error: unknown) => error)
+  check(blocked !== undefined, `${range}: Go has never waited`)
+  check(error === (ending === "throw" ? thrown : undefined), `${range}: the transaction has ended with ${error}`)
+  check(runs <= reservingRunsMax, `${range}: the transaction ran ${runs} times`)
+  check((await blocked)?.outcome === "committed", `${range}: Go has not committed after its wait`)
+  const stored = await kv.snapshot().scan({ prefix: range }).toArray()
+  check(stored.length === inserts, `${range}: ${stored.length} of Go's ${inserts} inserts are stored`)
 }
 
 /** Returns what both clients have read and written. */
@@ -140,6 +177,9 @@ const outcomeOf = (error: unknown): TransactionRecord["outcome"] => {
 
 await group("serializable: a commit of Go makes it run again", () => commitBetween("serializable", 2))
 await group("snapshot: a commit of Go does not", () => commitBetween("snapshot", 1))
+await group("serializable: Go waits for a reserved range, and commits", async () => {
+  await Promise.all(goCommits.flatMap((how) => [blockGo(how, "commit"), blockGo(how, "throw")]))
+})
 await group("serializable: the history has no circle", async () => {
   const history = await appendTogether("serializable")
   for (const who of ["ours", "Go"]) {

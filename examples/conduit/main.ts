@@ -22,7 +22,6 @@ const bodyBytesMax = 1_000_000
 /** Slugs and names from the URL are searched in indexes, whose keys are limited to 4 KiB. */
 const urlLengthMax = 3_000
 
-/** `db` must be serializable by default. Then concurrent requests cannot exceed the limit of followed users. */
 export const conduit = async (db: Database) => {
   const secret = await secretOf(db)
   return new Hono<Env>()
@@ -42,7 +41,7 @@ export const conduit = async (db: Database) => {
 }
 
 if (import.meta.main) {
-  const db = await open(process.argv[2] ?? ":memory:", { isolation: "serializable" })
+  const db = await open(process.argv[2] ?? ":memory:")
   const { fetch } = await conduit(db)
   const server = serve({ fetch, hostname: "127.0.0.1", port: Number(process.env["PORT"] ?? 3002) }, ({ port }) => {
     console.log(`Conduit is open: http://localhost:${port}/api/articles`)

@@ -8,7 +8,7 @@ import { conduit } from "../conduit/main.ts"
 import { comments, favorites, follows, users } from "../conduit/schema.ts"
 import { startServer } from "./program.ts"
 
-const db = await open({ isolation: "serializable" })
+const db = await open()
 const app = await conduit(db)
 afterAll(() => db.close())
 

@@ -1,0 +1,146 @@
+/** Default transactions that read what others keep writing, on virtual time. */
+import { describe, expect, test } from "bun:test"
+import { collection, unchecked } from "../src/index.ts"
+import { makeWorld } from "./commitSweep/World.ts"
+import { virtualStore } from "./virtualStore.ts"
+
+const orders = collection("orders", { key: [Number], value: unchecked() })
+const reports = collection("reports", { key: [Number], value: unchecked() })
+
+const start = async () => {
+  const world = await virtualStore()
+  const [db, other] = [world.process(), world.process()]
+  for (const one of [db, other]) for (const rows of [orders, reports]) await one.in(rows).put(0, 0)
+  /** Calls `write` repeatedly until `work` has ended. A write that fails rejects the result. */
+  const beside = async (everyMs, write, work) => {
+    let isOver = false
+    const writing = (async () => {
+      for (let i = 1; !isOver; i++) await Promise.all([write(i), world.clock.pause(everyMs)])
+    })()
+    const result = await work().catch((error) => error)
+    isOver = true
+    await writing
+    return result
+  }
+  return { beside, clock: world.clock, db, other, [Symbol.asyncDispose]: () => world.close() }
+}
+
+const reads = {
+  list: (tx) => tx.in(orders).list({ reverse: true, limit: 20 }).toArray(),
+  count: (tx) => tx.in(orders).count(),
+  getMany: (tx) => tx.in(orders).getMany(Array.from({ length: 200 }, (_, i) => i))
+}
+
+test("twenty guests get three seats", async () => {
+  await using t = await start()
+  const book = (guest) =>
+    t.db.transaction(async (tx) => {
+      if ((await tx.in(orders).count()) < 3) await tx.in(orders).insert([guest], true)
+    })
+  await Promise.all(Array.from({ length: 20 }, (_, i) => book(i + 1)))
+  expect(await t.db.in(orders).count()).toBe(3)
+})
+
+test.each(Object.keys(reads))("a %s of busy rows commits in three runs, and no writer fails", async (name) => {
+  await using t = await start()
+  let runs = 0
+  const report = async (tx) => {
+    runs++
+    await reads[name](tx)
+    await t.clock.pause(50)
+    await tx.in(reports).put(1, runs)
+  }
+  const insert = (i) => t.other.in(orders).put(i, 0)
+  expect([await t.beside(20, insert, () => t.db.transaction(report)), runs]).toEqual([undefined, 3])
+})
+
+test.each([
+  ["list", /^transaction: orders\[\d+\] is in a range that was read/],
+  ["count", /^transaction: orders\[\] begins a range that was counted/],
+  ["getMany", /^transaction: orders\[\d+\] was read.* which this transaction only reads/]
+])("a %s in runs that are too long to reserve fails with the read and the ways out", async (name, what) => {
+  await using t = await start()
+  const report = async (tx) => {
+    await reads[name](tx)
+    await t.clock.pause(6_000)
+    await tx.in(reports).put(1, 0)
+  }
+  const insert = (i) => t.other.in(orders).put(i, 0)
+  const error = await t.beside(500, insert, () => t.db.transaction(report, { attempts: 3, timeoutMs: 60_000 }))
+  expect(error).toMatchObject({ reason: "conflict", code: "contention" })
+  expect(error.message).toMatch(what)
+  expect(error.message).toMatch(/a run took more than 5 s.*isolation: "snapshot"/)
+  const late = await t.beside(500, (i) => insert(100 + i), () => t.db.transaction(report))
+  expect(late).toMatchObject({ reason: "deadline", code: "contention" })
+  expect(late.message).toMatch(/contention at orders\[\d*\].*isolation: "snapshot"/)
+})
+
+describe("while a range is reserved", () => {
+  /** Runs a transaction that loses twice, and then calls `third` with its reservation. Returns its runs. */
+  const reserving = async (t, third) => {
+    let runs = 0
+    await t.db.transaction(async (tx) => {
+      await tx.in(orders).list().toArray()
+      if (++runs <= 2) await Promise.all([t.other.in(orders).put(runs, 0), t.clock.pause(1_000)])
+      else if (runs === 3) await third()
+      await tx.in(reports).put(1, 0)
+    })
+    return runs
+  }
+
+  test.each([{ timeoutMs: 300 }, { timeoutMs: 300, attempts: 1 }])(
+    "a writer with %j gets an error about its own row",
+    async (options) => {
+      await using t = await start()
+      let error: unknown
+      const write = async () => {
+        error = await t.other.transaction((tx) => tx.in(orders).put(77, 0), options).catch((error) => error)
+      }
+      expect(await reserving(t, write)).toBe(3)
+      expect(error).toMatchObject({ reason: "conflict", code: "contention" })
+      expect(error.message).toStartWith("transaction: orders[77] had to wait for another transaction, which has reserved")
+      expect(await t.db.in(orders).get(77)).toBeUndefined()
+    }
+  )
+
+  test.each([
+    ["a reader", (t) => t.other.in(orders).count(), 0, 3],
+    ["a writer of other rows", (t) => t.other.in(reports).put(2, 0), 0, 3],
+    ["a write that the function makes through db", (t) => t.db.in(orders).put(77, 0), 0, 4],
+    ["a write that the function awaits", (t) => t.other.in(orders).put(77, 0), 2_000, 4]
+  ])("%s waits for a bounded time", async (_, call, expectedMs, runs) => {
+    await using t = await start()
+    let tookMs = Number.NaN
+    const timed = async () => {
+      const sinceMs = t.clock.nowMs()
+      await call(t)
+      tookMs = t.clock.nowMs() - sinceMs
+    }
+    expect(await reserving(t, timed)).toBe(runs)
+    expect(Math.abs(tookMs - expectedMs)).toBeLessThan(100)
+  })
+})
+
+test.each([
+  ["TiKV", "TiKV cannot reserve"],
+  ["ReefKV", "Reserving its reads did not keep the writers out"]
+])("with a store of %s that reserves nothing, no stale read commits, and the error says why", async (servers, why) => {
+  await using world = await makeWorld(servers, {})
+  let reservations = 0
+  const client = await world.connect((request, network) => {
+    if (!(request.value.reserved?.length > 0)) return network(request)
+    reservations++
+    return network({ ...request, value: { ...request.value, reserved: [] } })
+  })
+  let runs = 0
+  const body = async (txn) => {
+    await world.run(txn.batchGet([..."abcdef"]))
+    const key = "abcdef"[runs++]
+    await world.rival.transactionAsync((rival) => rival.put(key, "new"))
+    txn.put("z", "report")
+  }
+  const error = await client.transactionAsync(body, { attempts: 4 }).catch((error) => error)
+  expect(error).toMatchObject({ code: "contention", message: expect.stringContaining(why) })
+  expect([new TextDecoder().decode(error.key), reservations > 0]).toEqual(["d", servers === "ReefKV"])
+  expect(await client.snapshot().getAsync("z")).toBeUndefined()
+})
