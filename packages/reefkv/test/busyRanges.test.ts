@@ -1,5 +1,6 @@
 /** Default transactions that read what others keep writing, on virtual time. */
 import { describe, expect, test } from "bun:test"
+import { outsideTransaction } from "../../network-client/src/txn/attempt/runBody.ts"
 import { collection, unchecked } from "../src/index.ts"
 import { makeWorld } from "./commitSweep/World.ts"
 import { virtualStore } from "./virtualStore.ts"
@@ -81,7 +82,7 @@ describe("while a range is reserved", () => {
     let runs = 0
     await t.db.transaction(async (tx) => {
       await tx.in(orders).list().toArray()
-      if (++runs <= 2) await Promise.all([t.other.in(orders).put(runs, 0), t.clock.pause(1_000)])
+      if (++runs <= 2) await Promise.all([outsideTransaction(() => t.other.in(orders).put(runs, 0)), t.clock.pause(1_000)])
       else if (runs === 3) await third()
       await tx.in(reports).put(1, 0)
     })
@@ -96,7 +97,7 @@ describe("while a range is reserved", () => {
       const write = async () => {
         error = await t.other.transaction((tx) => tx.in(orders).put(77, 0), options).catch((error) => error)
       }
-      expect(await reserving(t, write)).toBe(3)
+      expect(await reserving(t, () => outsideTransaction(write))).toBe(3)
       expect(error).toMatchObject({ reason: "conflict", code: "contention" })
       expect(error.message).toStartWith("transaction: orders[77] had to wait for another transaction, which has reserved")
       expect(await t.db.in(orders).get(77)).toBeUndefined()
@@ -107,7 +108,7 @@ describe("while a range is reserved", () => {
     ["a reader", (t) => t.other.in(orders).count(), 0, 3],
     ["a writer of other rows", (t) => t.other.in(reports).put(2, 0), 0, 3],
     ["a write that the function makes through db", (t) => t.db.in(orders).put(77, 0), 0, 4],
-    ["a write that the function awaits", (t) => t.other.in(orders).put(77, 0), 2_000, 4]
+    ["a write that the function awaits", (t) => outsideTransaction(() => t.other.in(orders).put(77, 0)), 2_000, 4]
   ])("%s waits for a bounded time", async (_, call, expectedMs, runs) => {
     await using t = await start()
     let tookMs = Number.NaN

@@ -22,10 +22,10 @@ const startHolder = async (backup) => {
   return db
 }
 
-test("serializable transactions of an owner and of a guest see each acknowledged write", async () => {
+test("transactions of an owner and of a guest see each acknowledged write", async () => {
   const backup = { to: join(root, "reads-archive"), durable: true }
   await using holder = await startHolder(backup)
-  await using owner = await open(join(root, "reads"), { backup, onEvent, ...serializable })
+  await using owner = await open(join(root, "reads"), { backup, onEvent })
   const program = `const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))})
     await open(${JSON.stringify(join(root, "shared"))}, { backup: ${JSON.stringify(backup)}, onEvent() {} })
     console.log("open")
@@ -129,8 +129,9 @@ test("while the archive is silent, only serializable transactions fail, and they
       return tx.in(rows).get("a")
     }, options)
   silence = Promise.withResolvers()
-  const error = await errorOf(read({ ...serializable, timeoutMs: 200 }))
+  const error = await errorOf(read({ timeoutMs: 200 }))
   expect(error).toMatchObject({ reason: "unavailable", message: expect.stringContaining("s3://bucket/shop") })
+  expect(error.message).toContain('isolation: "snapshot"')
   const aborting = new AbortController()
   const aborted = errorOf(read({ ...serializable, signal: aborting.signal }))
   aborting.abort()
