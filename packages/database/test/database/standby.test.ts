@@ -57,21 +57,21 @@ beforeEach(async () => {
 })
 afterEach(() => world.close())
 
-const serializable = { isolation: "serializable" }
+const snapshot = { isolation: "snapshot" }
 
 test.each([
   ["a get", () => db.in(rows).get(1), []],
-  ["a transaction that reads", () => db.transaction((tx) => tx.in(rows).get(1)), []],
-  ["a serializable transaction", () => db.transaction((tx) => tx.in(rows).get(1), serializable), ["catch up"]],
-  ["a serializable raw transaction", () => db.raw.transaction((txn) => txn.get("a"), serializable), ["catch up"]],
+  ["a snapshot transaction that reads", () => db.transaction((tx) => tx.in(rows).get(1), snapshot), []],
+  ["a transaction that reads", () => db.transaction((tx) => tx.in(rows).get(1)), ["catch up"]],
+  ["a raw transaction", () => db.raw.transaction((txn) => txn.get("a")), ["catch up"]],
   ["an update of no row", () => db.in(rows).update(2, String), ["catch up", "force"]],
-  ["an update of no row in a transaction", () => db.transaction((tx) => tx.in(rows).update(2, String)), ["force"]],
-  ["a send of a known id", () => db.transaction((tx) => tx.in(jobs).send("x", known)), ["force"]],
+  ["an update of no row in a transaction", () => db.transaction((tx) => tx.in(rows).update(2, String), snapshot), ["force"]],
+  ["a send of a known id", () => db.transaction((tx) => tx.in(jobs).send("x", known)), ["catch up", "force"]],
   ["the removal of no schedule", () => db.in(jobs).stopRepeating("none"), ["catch up", "force"]],
   ["an unchanged schedule", () => db.in(jobs).repeat("yearly", "x", { cron: "0 0 1 6 *" }), ["catch up"]],
   ["a lock", () => db.lock("a", { ttl: "10s" }, () => {}), ["catch up", "write"]],
   ["a write of several steps", () => compoundWriteOf(db)("rows", "all", async () => {}), ["force"]],
-  ["a duplicate", () => db.transaction((tx) => tx.in(rows).insert(1, "x")).catch(() => {}), ["force"]]
+  ["a duplicate", () => db.transaction((tx) => tx.in(rows).insert(1, "x"), snapshot).catch(() => {}), ["force"]]
 ])("%s", async (_, call, expected) => {
   await call()
   expect([...steps]).toEqual(expected)

@@ -45,7 +45,7 @@ const shown = (message: object): string =>
 
 /** `at` is the index of the request that the accident strikes. The reads of the function are not counted. */
 export const runCase = async (servers: Servers, way: Way, accident?: Accident, at = 0) => {
-  const { isolation, locks = [], reads = [], writes = [] } = way
+  const { isolation = "snapshot", locks = [], reads = [], writes = [] } = way
   await using world = await makeWorld(servers, way)
   const allKeys = [...new Set([...reads, ...locks, ...writes])]
   await world.rival.transactionAsync((txn) => allKeys.map((key) => txn.put(key, "old")))

@@ -12,6 +12,7 @@ export interface Way {
   readonly limit?: "extended" | "ended" | "failing"
   /** True if the function inserts its own key without reading it first, as collections do. */
   readonly presumes?: boolean
+  /** Without it, the transaction asks for snapshot isolation. */
   readonly isolation?: "serializable"
   /** True to call `transaction` with an Effect, instead of `transactionAsync`. */
   readonly usesEffect?: boolean

@@ -255,7 +255,7 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
     return runCalls(way, txn, runs.at(-1))
   }
   const timeoutMs = disturbance?.pause === "timeout" ? impatientMs : patientMs
-  const error = await transaction(body, { isolation: way.isolation, timeoutMs }).catch((error) => error)
+  const error = await transaction(body, { isolation: way.isolation ?? "snapshot", timeoutMs }).catch((error) => error)
   if (error !== undefined && error.reason === undefined) throw error
   outcome = error?.reason ?? "committed"
   isSilent = false

@@ -22,6 +22,7 @@ export type Call = `${"get" | "lock" | "put" | "set" | "add" | "undo"} ${string}
 
 export interface Way {
   readonly calls: ReadonlyArray<Call>
+  /** Without it, the transaction asks for snapshot isolation. */
   readonly isolation?: "serializable"
   readonly hasLongKeys?: boolean
   readonly takesTimestamps?: boolean
