@@ -89,8 +89,9 @@ export const serializableSuite = (name: string, open: () => Promise<Opened>): vo
       })
     }
 
-    test("the default isolation allows write skew, and a transaction that only reads is never repeated", async () => {
-      expect(await runsWith(scan({}), { k3: "x" }, undefined, {})).toBe(1)
+    test("only snapshot isolation allows write skew, and a transaction that only reads is never repeated", async () => {
+      expect(await runsWith(scan({}), { k3: "x" }, undefined, {})).toBe(2)
+      expect(await runsWith(scan({}), { k3: "y" }, undefined, { isolation: "snapshot" })).toBe(1)
       expect(await runsWith(scan({}), { k5: "x" }, scan({}))).toBe(1)
     })
 

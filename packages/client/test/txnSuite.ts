@@ -179,8 +179,8 @@ export const txnSuite = (name: string, open: () => Promise<Opened>): void => {
       expect(attempts).toBe(2)
     })
 
-    test("write skew is possible with plain reads, and prevented by locks", async () => {
-      const leave = async (isLocking: boolean) => {
+    test("write skew is possible only with snapshot isolation and without locks", async () => {
+      const leave = async (isLocking: boolean, options?: { isolation: "snapshot" }) => {
         await fill({ "oncall/ada": "yes", "oncall/bob": "yes" })
         let started = 0
         const off = (me: string, other: string) =>
@@ -193,12 +193,13 @@ export const txnSuite = (name: string, open: () => Promise<Opened>): void => {
               while (started < 2) await new Promise((resolve) => setImmediate(resolve))
             }
             if (isOtherOn) tx.put(`oncall/${me}`, "no")
-          })
+          }, options)
         await Promise.all([off("ada", "bob"), off("bob", "ada")])
         return (await all({ prefix: "oncall/" })).filter((entry) => entry.endsWith("yes")).length
       }
-      expect(await leave(false)).toBe(0)
-      expect(await leave(true)).toBe(1)
+      expect(await leave(false)).toBe(1)
+      expect(await leave(false, { isolation: "snapshot" })).toBe(0)
+      expect(await leave(true, { isolation: "snapshot" })).toBe(1)
     })
 
     test("two transactions in a deadlock both finish", async () => {

@@ -71,7 +71,11 @@ test.each([
   expect(error).toMatchObject({ reason: "conflict", code: "contention" })
   expect(error.message).toMatch(what)
   expect(error.message).toMatch(/a run took more than 5 s.*isolation: "snapshot"/)
-  const late = await t.beside(500, (i) => insert(100 + i), () => t.db.transaction(report))
+  const late = await t.beside(
+    500,
+    (i) => insert(100 + i),
+    () => t.db.transaction(report)
+  )
   expect(late).toMatchObject({ reason: "deadline", code: "contention" })
   expect(late.message).toMatch(/contention at orders\[\d*\].*isolation: "snapshot"/)
 })
@@ -82,7 +86,8 @@ describe("while a range is reserved", () => {
     let runs = 0
     await t.db.transaction(async (tx) => {
       await tx.in(orders).list().toArray()
-      if (++runs <= 2) await Promise.all([outsideTransaction(() => t.other.in(orders).put(runs, 0)), t.clock.pause(1_000)])
+      if (++runs <= 2)
+        await Promise.all([outsideTransaction(() => t.other.in(orders).put(runs, 0)), t.clock.pause(1_000)])
       else if (runs === 3) await third()
       await tx.in(reports).put(1, 0)
     })
@@ -99,7 +104,9 @@ describe("while a range is reserved", () => {
       }
       expect(await reserving(t, () => outsideTransaction(write))).toBe(3)
       expect(error).toMatchObject({ reason: "conflict", code: "contention" })
-      expect(error.message).toStartWith("transaction: orders[77] had to wait for another transaction, which has reserved")
+      expect(error.message).toStartWith(
+        "transaction: orders[77] had to wait for another transaction, which has reserved"
+      )
       expect(await t.db.in(orders).get(77)).toBeUndefined()
     }
   )

@@ -182,12 +182,14 @@ test.each([
 notOnTikv("it opens an embedded store")(
   "the option of open is the default of the application's transactions",
   async () => {
-    await using db = await open(serializable)
+    await using db = await open({ isolation: "snapshot" })
     let id = 0
     const [count, put] = [(tx) => tx.in(users).count(), () => db.in(users).put([++id], user(id))]
-    expect(await runsWith(db, count, put, {})).toBe(2)
-    expect(await runsWith(db, count, put, { isolation: "snapshot" })).toBe(1)
-    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("serializable")
+    expect(await runsWith(db, count, put, {})).toBe(1)
+    expect(await runsWith(db, count, put, serializable)).toBe(2)
+    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("snapshot")
+    await using plain = await open()
+    expect(await plain.raw.transaction((tx) => tx.isolation)).toBe("serializable")
   }
 )
 

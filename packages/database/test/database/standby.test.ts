@@ -65,7 +65,11 @@ test.each([
   ["a transaction that reads", () => db.transaction((tx) => tx.in(rows).get(1)), ["catch up"]],
   ["a raw transaction", () => db.raw.transaction((txn) => txn.get("a")), ["catch up"]],
   ["an update of no row", () => db.in(rows).update(2, String), ["catch up", "force"]],
-  ["an update of no row in a transaction", () => db.transaction((tx) => tx.in(rows).update(2, String), snapshot), ["force"]],
+  [
+    "an update of no row in a transaction",
+    () => db.transaction((tx) => tx.in(rows).update(2, String), snapshot),
+    ["force"]
+  ],
   ["a send of a known id", () => db.transaction((tx) => tx.in(jobs).send("x", known)), ["catch up", "force"]],
   ["the removal of no schedule", () => db.in(jobs).stopRepeating("none"), ["catch up", "force"]],
   ["an unchanged schedule", () => db.in(jobs).repeat("yearly", "x", { cron: "0 0 1 6 *" }), ["catch up"]],

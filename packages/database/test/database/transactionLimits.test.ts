@@ -206,11 +206,14 @@ describe("a write through db inside a transaction", () => {
   })
 
   test("ends after two runs if each has another key", async () => {
-    const call = db.transaction(async (tx) => {
-      const next = `k${await tx.in(accounts).count()}`
-      await db.in(accounts).put([next], 1)
-      await tx.in(accounts).put([next], 2)
-    })
+    const call = db.transaction(
+      async (tx) => {
+        const next = `k${await tx.in(accounts).count()}`
+        await db.in(accounts).put([next], 1)
+        await tx.in(accounts).put([next], 2)
+      },
+      { isolation: "snapshot" }
+    )
     expect(await failure(call)).toMatchObject(mistake("Two runs"))
     expect(await db.in(accounts).count()).toBe(3)
   })

@@ -106,7 +106,7 @@ describe("a first read", () => {
 
   test.each(kinds)("%s that meets a lock still brings the timestamp", async (kind) => {
     link = (ticket, pass) => ticket.request.case === "commit" || pass(ticket)
-    await append("bz")
+    await append("bz", { isolation: "snapshot" })
     await world.clock.pause(1)
     const requests = await requestsOf(async () => expect(await reads[kind](store.snapshot())).toEndWith("a+"))
     expect(requests).toStartWith(`read ${kind} `)

@@ -26,9 +26,9 @@ test("the stores of a node have its host, end with it, and are not left out", as
     const stores = await storesUp()
     const labels = [{ key: "host", value: "127.0.0.1" }]
     expect(stores.map(([, own]) => own)).toEqual([labels, labels])
-    await using db = await connect(host, { isolation: "serializable" })
-    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("serializable")
-    expect(await runsAfterChangedRead(db)).toBe(2)
+    await using db = await connect(host, { isolation: "snapshot" })
+    expect(await db.raw.transaction((tx) => tx.isolation)).toBe("snapshot")
+    expect(await runsAfterChangedRead(db)).toBe(1)
     await db.add(["visits"], 1n)
 
     // The output ends only when the second store has ended too.

@@ -115,9 +115,9 @@ test(
       .get(workplace.directory)
       .thread.thread.worker.emit("error", new Error("a bug"))
     expect(await failureOf(stopped.promise.then(Promise.reject.bind(Promise)))).toMatch(/^unavailable: .* a bug/)
-    await using again = await open(workplace.directory, { cluster: { host, peers: host }, isolation: "serializable" })
-    expect(await again.raw.transaction((tx) => tx.isolation)).toBe("serializable")
-    expect(await runsAfterChangedRead(again)).toBe(2)
+    await using again = await open(workplace.directory, { cluster: { host, peers: host }, isolation: "snapshot" })
+    expect(await again.raw.transaction((tx) => tx.isolation)).toBe("snapshot")
+    expect(await runsAfterChangedRead(again)).toBe(1)
     expect(await again.total(["visits"])).toBe(1n)
     await again.close()
 

@@ -40,13 +40,13 @@ test("a failure names its seed, tells who called what, and repeats", async () =>
     })
   const check = async (db) => expect(await db.in(rows).count()).toBe(1)
   const options = { processes: { ada: book, bob: book }, check, faults: false }
-  const error = await simulate({ ...options, seed: 2 }).catch((thrown) => thrown)
+  const error = await simulate({ ...options, options: { isolation: "snapshot" }, seed: 2 }).catch((thrown) => thrown)
   expect(error).toBeInstanceOf(SimulationError)
   expect([error.reason, error.seed]).toEqual(["failed", 2])
   expect(error.cause.message).toContain("toBe")
   expect(error.message).toMatch(/^seed 2: check threw.*bob +tx.rows.count\(\) → 0.*\{ seed: 2 \}/s)
   expect(error.story).toMatch(/ada +tx.rows.put\(\["ada"\], "booked"\) is done/)
-  await calmRun({ ...options, options: { isolation: "serializable" } })
+  await calmRun(options)
 })
 
 test("a lost answer reaches the caller as undetermined, although the write is committed", async () => {

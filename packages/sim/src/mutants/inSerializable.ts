@@ -25,7 +25,7 @@ export const inSerializable: MutantsByName = {
   "lookup-not-recorded": {
     what: "a transaction does not check the keys and rows that KvRead has returned",
     workload: "lookups",
-    in: "RecordedReads.accept",
+    in: "RecordedReads.addLookup",
     from: "this.readSet.addKey(key, values[i])",
     to: "void key"
   },

@@ -39,13 +39,14 @@ export class Contention {
     const { attempts, key, readKey, waitedMs } = this
     if (key === undefined || error.code !== undefined) return error
     const keyHex = error.keyHex ?? hex(key)
-    const advice = (readKey !== undefined && hex(readKey) === keyHex ? this.readAdvice : undefined) ?? this.advice
+    const isAboutRead = readKey !== undefined && hex(readKey) === keyHex
+    const advice = [this.advice, isAboutRead ? this.readAdvice : undefined].flatMap((one) => (one ? `. ${one}` : []))
     const where = error.keyHex === undefined ? ` at ${printable(key)}` : ""
     const tried = attempts === 1 ? "1 attempt" : `${attempts} attempts`
     return new KvError({
       reason: error.reason,
       code: "contention",
-      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice === undefined ? "" : `. ${advice}`}`,
+      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice.join("")}`,
       keyHex,
       cause: error.cause
     })

@@ -1,13 +1,14 @@
-/** A snapshot reader that adds each result to a read set before returning it. */
+/** A snapshot reader whose read set has every result that the reader has returned. */
 import { concatBytes, mapKey, nextKey } from "@reefkv/wire"
+import { slabCopy } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import type { SnapshotOptions } from "../../contract/options.ts"
 import { hasEnded } from "../contract/txnErrors.ts"
 import type { LookedUp, Lookup } from "./Lookup.ts"
-import type { ScannedPage } from "./pagedScan.ts"
-import type { Absence, CountRead, ReadSet } from "./ReadSet.ts"
+import { readOf, type ScannedPage } from "./pagedScan.ts"
+import { type Absence, type CountRead, ReadSet } from "./ReadSet.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 
 const recordInto = Symbol("recordInto")
@@ -20,15 +21,29 @@ export const recording = (readSet: ReadSet, options?: SnapshotOptions): Snapshot
 }
 export const readSetOf = (options: RecordingOptions): ReadSet | undefined => options[recordInto]
 
+/** The most lookups whose results wait to be added to the read set. Each keeps its reply in memory. */
+const deferredMax = 16
+
 export class RecordedReads extends SnapshotReads {
-  readonly readSet: ReadSet
+  private set: ReadSet | undefined
+  /** Lookups that are added when the read set is needed. A short transaction that only reads never pays for that. */
+  private deferred: Array<readonly [Lookup, LookedUp]> = []
   private openReads = 0
   private onSettled: (() => void) | undefined
   private isClosed = false
 
-  constructor(readSet: ReadSet, ...others: ConstructorParameters<typeof SnapshotReads>) {
+  /** Without `readSet`, the reader creates its own set when that is first needed. */
+  constructor(readSet: ReadSet | undefined, ...others: ConstructorParameters<typeof SnapshotReads>) {
     super(...others)
-    this.readSet = readSet
+    this.set = readSet
+  }
+
+  get readSet(): ReadSet {
+    if (this.set !== undefined) return this.set
+    this.set = new ReadSet()
+    for (const [lookup, found] of this.deferred) this.addLookup(lookup, found)
+    this.deferred = []
+    return this.set
   }
 
   /** True if no read is in flight. */
@@ -106,14 +121,32 @@ export class RecordedReads extends SnapshotReads {
   protected override accept(lookup: Lookup, answer: LookedUp | undefined): LookedUp | undefined {
     const found = super.accept(lookup, answer)
     if (found === undefined) return undefined
-    const { keys, page, rowPrefix } = lookup
+    if (this.set === undefined && this.isInProcess && this.deferred.length < deferredMax) {
+      // Copy the keys, which can be the program's own bytes. Nothing may change a result.
+      this.deferred.push([{ ...lookup, keys: lookup.keys.map((key) => slabCopy(key)) }, found])
+    } else this.addLookup(lookup, found)
+    return found
+  }
+
+  private addLookup({ keys, page, rowPrefix }: Lookup, found: LookedUp): void {
+    if (page !== undefined) {
+      const { limit, range, reverse } = page
+      this.onPage({
+        range: readOf(range, found.rest, reverse),
+        entries: found.entries,
+        lastKey: found.page.copyOfKey(limit - 1),
+        scanStart: range.start,
+        reverse,
+        keysOnly: false,
+        writes: undefined
+      })
+    }
     const { values } = found
     for (let i = 0; i < values.length; i++) {
       const key =
         keys[i] ?? concatBytes(rowPrefix!, page === undefined ? values[0]! : found.page.value(i - keys.length))
       this.readSet.addKey(key, values[i])
     }
-    return found
   }
 
   override relyOn(name: string, absence: Absence): void {

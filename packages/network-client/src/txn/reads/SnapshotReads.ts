@@ -201,18 +201,7 @@ export class SnapshotReads {
    */
   protected accept({ page }: Lookup, found: LookedUp | undefined): LookedUp | undefined {
     if (found === undefined || this.ts.set(found.ts) !== found.ts) return undefined
-    if (page === undefined) return found
-    const { limit, range, reverse } = page
-    this.scanned = range.start
-    this.onPage?.({
-      range: readOf(range, found.rest, reverse),
-      entries: found.entries,
-      lastKey: found.page.copyOfKey(limit - 1),
-      scanStart: range.start,
-      reverse,
-      keysOnly: false,
-      writes: undefined
-    })
+    if (page !== undefined) this.scanned = page.range.start
     return found
   }
 
