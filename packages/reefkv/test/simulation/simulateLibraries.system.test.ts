@@ -157,15 +157,14 @@ test.each([
 })
 
 test("the options of open hold in a simulation", async () => {
-  const book = async (_, { name }) => {
-    const db = await open("app.db", { isolation: "serializable" })
-    await db.transaction(async (tx) => {
-      if ((await tx.in(rows).count()) === 0) await tx.in(rows).put([name], "booked")
-    })
+  const record = async (_, { name }) => {
+    const db = await open("app.db", name === "ada" ? { isolation: "snapshot" } : {})
+    const isolation = await db.raw.transaction((tx) => tx.isolation)
+    await db.in(rows).put([name], isolation)
     await db.close()
   }
-  const check = async (db) => expect(await db.in(rows).count()).toBe(1)
-  await run({ processes: { ada: book, bob: book }, check }, 2)
+  const check = async (db) => expect(await db.in(rows).getMany(["ada", "bob"])).toEqual(["snapshot", "serializable"])
+  await run({ processes: { ada: record, bob: record }, check }, 2)
 })
 
 test("a consumer whose jobs never succeed gets a warning, and one that recovers does not", async () => {

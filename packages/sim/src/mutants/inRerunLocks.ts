@@ -40,6 +40,13 @@ export const inRerunLocks: MutantsByName = {
     from: "key === undefined ||",
     to: "key !== undefined ||"
   },
+  "reservations-ignored": {
+    what: "a store lets writers into a reserved range, so that its reader never commits",
+    workload: "reservations",
+    in: "ReservedRanges.check",
+    from: "request.ignoresReserved",
+    to: "true"
+  },
   "lock-queue-newest-first": {
     what: "a removed lock releases the newest transaction that waits for it",
     workload: "scenario/txn/hot-row",
