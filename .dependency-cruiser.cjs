@@ -121,7 +121,8 @@ const folderRules = [
     ["contract", "buffer"],
     ["requests", "call"],
     ["history", "locks"],
-    ["reads", "retries", "gc"],
+    ["reads", "gc"],
+    ["retries"],
     ["attempt"],
     ["commit"],
     ["run"]

@@ -118,7 +118,7 @@ for (const isReleasedPd of [true, false]) {
         await outlastTrust()
         tx.put("b", await tx.get("a"))
       }
-      await kv.transaction(body, { timeoutMs: 50_000 })
+      await kv.transaction(body, { isolation: "snapshot", timeoutMs: 50_000 })
       expect(await kv.snapshot().getString("b")).toBe("old")
     })
 
