@@ -14,7 +14,7 @@ const promised = Array.from(example.matchAll(/^\/\/ → (.*)$/gm), ([, line]) =>
 
 test("there is one example, for files, memory and a cluster", () => {
   expect(examples).toHaveLength(1)
-  expect(offered.map((line) => /await (\w+\(.?)/.exec(line)?.[1])).toEqual(['open("', "open(o", 'connect("'])
+  expect(offered.map((line) => /await (\w+\(.?)/.exec(line)?.[1])).toEqual(['open("', "open()", 'connect("'])
   expect(example.trimEnd().split("\n").length).toBeLessThanOrEqual(25)
   expect(promised).not.toEqual([])
 })
