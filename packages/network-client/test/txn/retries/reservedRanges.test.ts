@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { keyInRange } from "@reefkv/wire"
 import { RESERVED_RANGES_MAX } from "@reefkv/wire/internal"
-import fc from "fast-check"
+import * as fc from "fast-check"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { rangesAround } from "../../../src/txn/retries/reservedRanges.ts"
 import { bytes, text } from "../scriptedStores.ts"
