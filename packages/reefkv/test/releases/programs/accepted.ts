@@ -11,4 +11,11 @@ export interface Accepted {
   readonly covers: (difference: Difference) => boolean
 }
 
-export const accepted: ReadonlyArray<Accepted> = []
+export const accepted: ReadonlyArray<Accepted> = [
+  {
+    change: "transactions are serializable by default",
+    example: "counters/unchecked/0",
+    covers: ({ at, previous, today }) =>
+      at === "ByteStore#transaction" && today === previous.replace(/^\["snapshot",/, '["serializable",')
+  }
+]
