@@ -73,6 +73,7 @@ export {
   type Lease,
   type List,
   type ListOptions,
+  type ListWriteOptions,
   type LiveOptions,
   type LiveTable,
   type LoadOptions,

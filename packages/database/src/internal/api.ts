@@ -11,6 +11,7 @@ export type {
   KeyRange,
   List,
   ListOptions,
+  ListWriteOptions,
   Page,
   WritableList
 } from "../collections/contract/List.ts"

@@ -18,6 +18,7 @@ const [rows, copies] = [collection("rows", shape), collection("copies", shape)]
 const jobs = queue("jobs", { value: unchecked() })
 const range = (length: number) => Array.from({ length }, (_, i) => i)
 const pairs = (length: number) => range(length).map((id) => [[id], { id }] as const)
+const inBatches = { batchSize: 128 }
 const failure = (call: Promise<unknown>) => call.then(expect.unreachable, (error) => error)
 
 /** A database whose transactions fail with `error` once `changed` is above 0. With `commits`, the failing one is applied. */
@@ -60,9 +61,9 @@ describe("the error of the store has the count", () => {
         db
           .in(rows)
           .list()
-          .update(() => ({ isNew: true }))
+          .update(() => ({ isNew: true }), inBatches)
     ],
-    ["patch", fill(130), marked, (db) => db.in(rows).list().patch({ isNew: true })],
+    ["patch", fill(130), marked, (db) => db.in(rows).list().patch({ isNew: true }, inBatches)],
     ["delete", fill(130), deleted(130), (db) => db.in(rows).list().delete()],
     ["clear", fill(520), deleted(520), (db) => db.in(rows).clear()],
     ["copyFrom", fill(520), () => db.in(copies).count(), (db) => db.in(copies).copyFrom(db.in(rows))],
@@ -87,7 +88,7 @@ describe("the error of the store has the count", () => {
 test("the rows of an undetermined last transaction are not counted", async () => {
   await fill(130)()
   const lost = new KvError({ reason: "undetermined", message: "no answer" })
-  const error = await failure(failingAfterPart(marked, lost, true).in(rows).list().patch({ isNew: true }))
+  const error = await failure(failingAfterPart(marked, lost, true).in(rows).list().patch({ isNew: true }, inBatches))
   expect([error.reason, error.rowsChanged < 130, (await marked()) > error.rowsChanged]).toEqual([
     "undetermined",
     true,
@@ -98,7 +99,8 @@ test("the rows of an undetermined last transaction are not counted", async () =>
 test("a CollectionError keeps its reason, and has no count if nothing was committed", async () => {
   const unique = db.in(collection("unique", { ...shape, unique: ["id"] }))
   await unique.putMany([...pairs(130), [[999], { id: -129 }]])
-  const negate = (from: number) => failure(unique.list({ from: [from], to: [130] }).update(({ id }) => ({ id: -id })))
+  const negate = (from: number) =>
+    failure(unique.list({ from: [from], to: [130] }).update(({ id }) => ({ id: -id }), inBatches))
   expect(await negate(129)).not.toHaveProperty("rowsChanged")
   const error = await negate(1)
   expect([error.reason, error.rowsChanged]).toEqual(["taken", await unique.listBy("id", { from: -128, to: 0 }).count()])
@@ -117,8 +119,8 @@ test("calls that fail with one shared error each get their own count", async () 
   await fill(130)()
   const shared = new CollectionError("other-shape", "a newer program has used it", { collection: "rows" })
   const failing = failingAfterPart(marked, shared).in(rows)
-  const first = await failure(failing.list().patch({ isNew: true }))
-  const second = await failure(failing.list().patch({ isNew: true }))
+  const first = await failure(failing.list().patch({ isNew: true }, inBatches))
+  const second = await failure(failing.list().patch({ isNew: true }, inBatches))
   expect([first.rowsChanged, second.rowsChanged, shared.rowsChanged]).toEqual([await marked(), undefined, undefined])
 })
 
@@ -141,7 +143,7 @@ test.each([
     table.list().update(({ id }) => {
       if (id === 129) throw thrown
       return { isNew: true }
-    })
+    }, inBatches)
   )
   expect(wrapped.cause).toBe(thrown)
   expect(wrapped.rowsChanged).toBe(await marked())

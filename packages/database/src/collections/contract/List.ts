@@ -121,21 +121,31 @@ export interface List<Key, Value> extends AsyncIterable<readonly [key: Key, valu
   readonly cursor: string | undefined
 }
 
+/** The options of a list's `update` and `patch`. */
+export interface ListWriteOptions {
+  /**
+   * Commits this many rows at a time, at most 5,000, so that the list can have any length. After an error, the earlier
+   * batches stay, and the error's `rowsChanged` counts their rows. A transaction refuses this option.
+   */
+  readonly batchSize?: number | undefined
+}
+
 /**
  * A list whose rows can be updated or deleted. Each of these methods changes each row once, and returns the number of
  * changed rows.
  *
- * In a transaction, a method changes all rows or none, up to 100,000 rows. Outside a transaction, it commits page by
- * page and skips rows that no longer match. An error then reports the number of changed rows in `rowsChanged`. `where`
- * can run more than once for a row.
+ * In a transaction, a method changes all rows or none, up to 100,000 rows. Outside a transaction, `update` and `patch`
+ * are one transaction, and refuse more than 5,000 rows or 64 MiB unless they get `batchSize`. `delete` commits page by
+ * page there, and its error has `rowsChanged`. All three skip rows that no longer match, so `where` can run more than
+ * once for a row.
  *
  * The methods refuse a bound or a `where` that is undefined. They also refuse a `from` or `to` that is outside the
  * prefix, or whose type differs from the stored values.
  */
 export interface WritableList<Key, Input, Output> extends List<Key, Output> {
   /** Works like the table's `update` for each row. */
-  update(change: (value: Output) => Given<Input>): Promise<number>
+  update(change: (value: Output) => Given<Input>, options?: ListWriteOptions): Promise<number>
   /** Works like the table's `patch` for each row. */
-  patch(fields: Given<Partial<Input>>): Promise<number>
+  patch(fields: Given<Partial<Input>>, options?: ListWriteOptions): Promise<number>
   delete(): Promise<number>
 }

@@ -280,10 +280,13 @@ describe("writes", () => {
     const failing = db
       .in(posts)
       .list()
-      .update((post) => {
-        if (post.at === 150) throw cause
-        return { ...post, user: "new" }
-      })
+      .update(
+        (post) => {
+          if (post.at === 150) throw cause
+          return { ...post, user: "new" }
+        },
+        { batchSize: 128 }
+      )
     const error = await failing.catch((thrown) => thrown)
     const changed = await db.in(posts).by("user", "new").count()
     expect(changed).toBeGreaterThan(0)

@@ -63,9 +63,11 @@ export const writes: Features = {
         const before = round === 0 ? lane.entries : await rewrite(side)
         const prefix: [string] = [lane.name]
         const after = before.map(([key, row]): Entry => [key, { ...row, score: -row.score }])
+        const batchSize = 500
         const negate = (row: Row): Row => ({ ...row, score: -row.score })
-        const update = () => table.list({ prefix }).update(negate)
-        same("update of a list", await lane.write(changesOf(after), update, { isAtomic: false }), before.length)
+        const isAtomic = before.length <= batchSize
+        const update = () => table.list({ prefix }).update(negate, isAtomic ? {} : { batchSize })
+        same("update of a list", await lane.write(changesOf(after), update, { isAtomic }), before.length)
         const revert = () => db.transaction((tx) => tx.in(shared).list({ prefix }).update(negate))
         same("update of a list in a transaction", await lane.write(changesOf(before), revert), before.length)
         same("rows after both updates", await table.list({ prefix }).toArray(), before)
