@@ -4,8 +4,6 @@
  *
  * The error of a write decides what the history says. After `undetermined` or `closed` the write may have been applied,
  * or may be applied later. After any other error it must never be applied, and the checker fails if its value is read.
- * A second attempt by the client could apply a write twice, so these clients set `resendWrites: false`; `once.ts` tests
- * the default.
  */
 import { type Kv, KvError, toText } from "@reefkv/client"
 import type { History, Operation } from "@reefkv/sim/checkers"
@@ -119,7 +117,7 @@ export const runClient = async (parts: ClientParts): Promise<void> => {
   const step = async (): Promise<void> => {
     const kind = rng.weighted(kinds)
     const key = keys.take()
-    const how = { ...call, atomic: key.swaps, resendWrites: false }
+    const how = { ...call, atomic: key.swaps }
     const id = `${name}.${written}`
     switch (key.swaps || kind !== "cas" ? kind : "put") {
       case "get":

@@ -1,6 +1,5 @@
 /**
- * Writers with the client's default options, which resend a put whose answer was lost. Each key is written by one
- * writer with one value, so a second put changes nothing. Every acknowledged key must exist at the end.
+ * Writers of ever new keys, each with one put. Every acknowledged key must exist at the end.
  */
 import { type Kv, KvError } from "@reefkv/client"
 import { valueOf } from "./Keys.ts"

@@ -17,6 +17,8 @@ const batchBytes = 1024 * 1024
 const batchesOpen = 16
 /** Longer than elections and splits take; the load fails only if the cluster is unavailable for this long. */
 const batchTimeoutMs = 60_000
+/** How often a batch is repeated after a lost answer, such as when a store is killed during the load. */
+const repeatsMax = 3
 
 export interface LoadResult {
   readonly keys: number
@@ -54,9 +56,13 @@ const overBatches = Effect.fnUntraced(function* (
 
 export const load = (client: RawClientService, data: DataSet, terminal: Terminal): Effect.Effect<LoadResult, KvError> =>
   overBatches("loading  ", data, terminal, (batch) =>
-    client.batchPut(
-      batch.map(({ key, value }) => [key, value] as const),
-      { timeoutMs: batchTimeoutMs }
+    // Repeat a batch whose answer was lost. Its first request may still arrive, but has the same values as the repeat.
+    Effect.retry(
+      client.batchPut(
+        batch.map(({ key, value }) => [key, value] as const),
+        { timeoutMs: batchTimeoutMs }
+      ),
+      { while: ({ reason }) => reason === "undetermined", times: repeatsMax }
     )
   )
 

@@ -45,7 +45,7 @@ describe("kill -9 during a load", () => {
       await load.stop()
       await load.verify(kv)
       await awaitReplicated(cluster.stores)
-      expect(load.failures()).toEqual([])
+      expect(load.failuresBesidesKill()).toEqual([])
     },
     testTimeoutMs
   )

@@ -19,10 +19,22 @@ const sightingEveryMs = 300
 export const largeRows = { start: "large/", end: "large0" }
 const largeRowBytes = 100_000
 
+/**
+ * Repeats a put once if its answer was lost. The client gives up a connection after 500 ms of silence, which load can
+ * cause. The first request may still arrive, but no check depends on the values of these keys.
+ */
+const putAgainIfLost = (kv: Kv, key: string, value: string | Uint8Array): Promise<void> =>
+  kv.put(key, value, { timeoutMs }).catch((error: unknown) => {
+    // A put that has used its whole timeout is a finding, and not a lost connection.
+    if (!(error instanceof KvError) || error.reason !== "undetermined" || error.message.includes("timed out"))
+      throw error
+    return kv.put(key, value, { timeoutMs })
+  })
+
 /** Writes the large rows with the numbers `[from, to)`. */
 export const writeLargeRows = async (kv: Kv, from: number, to: number): Promise<void> => {
   const value = new Uint8Array(largeRowBytes)
-  for (let row = from; row < to; row++) await kv.put(`${largeRows.start}${row}`, value, { timeoutMs })
+  for (let row = from; row < to; row++) await putAgainIfLost(kv, `${largeRows.start}${row}`, value)
 }
 
 interface Caller {
@@ -60,9 +72,8 @@ export class Callers {
     await within(timeoutMs, "all stores list their regions", () => callers.learnStores())
     callers.running.push(...cluster.stores.map((store) => callers.keepSighting(store)))
     for (const key of ["k/0", ...firstSplits].map((start) => `${start}/bystander`)) {
-      // The client may send a put again, as by default. It gives up a connection after 500 ms of silence, which load can cause.
       let calls = 0
-      const call = () => (calls++ % 2 === 0 ? kv.put(key, `${calls}`) : kv.get(key))
+      const call = () => (calls++ % 2 === 0 ? putAgainIfLost(kv, key, `${calls}`) : kv.get(key))
       await callers.keepCalling(key, pauseMs, call)
     }
     const listFirst = async (): Promise<void> => {

@@ -93,7 +93,7 @@ describe.each(Object.keys(stores))("%s", (name) => {
   })
 
   test("a write beside one that is too large succeeds", async () => {
-    const results = await Promise.allSettled([kv.put("k", aboveMessage), kv.put("a", "1", { resendWrites: false })])
+    const results = await Promise.allSettled([kv.put("k", aboveMessage), kv.put("a", "1")])
     expect(results.map(({ status }) => status)).toEqual(["rejected", "fulfilled"])
     expect(results[0].reason).toMatchObject({ reason: "refused" })
   })

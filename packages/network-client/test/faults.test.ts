@@ -142,8 +142,7 @@ describe("region errors", () => {
     ["epoch not match without regions", regionError.epochNotMatch([])],
     ["mismatched peer", regionError.mismatchPeerId(1, 2)],
     ["store not match", regionError.storeNotMatch(1, 2)],
-    ["something else", regionError.otherRegionError("unheard of")],
-    ["undetermined, for a put", regionError.undeterminedResult("who knows")]
+    ["something else", regionError.otherRegionError("unheard of")]
   ])("%s is retried until it works", (_, error) =>
     withClient((client, cluster) =>
       Effect.gen(function* () {
@@ -154,6 +153,17 @@ describe("region errors", () => {
       })
     )
   )
+
+  test("after UndeterminedResult, a read is retried and a put is not", () =>
+    withClient((client, cluster) =>
+      Effect.gen(function* () {
+        const undetermined = { regionError: regionError.undeterminedResult("who knows") }
+        cluster.misbehave = first(2, undetermined)
+        expect(yield* client.get("a")).toEqual(bytes("1"))
+        cluster.misbehave = first(1, undetermined)
+        expect([yield* reason(client.put("a", "2")), cluster.counted("rawPut")]).toEqual(["undetermined", 1])
+      })
+    ))
 
   test("RaftEntryTooLarge fails at once", () =>
     withClient((client, cluster) =>
@@ -175,13 +185,12 @@ describe("region errors", () => {
 })
 
 describe("connections and stores", () => {
-  test("after a lost stream a new one is opened and the requests are sent again", () =>
+  test("after a lost stream a new one is opened and the reads are sent again", () =>
     withClient((client, cluster) =>
       Effect.gen(function* () {
         cluster.misbehave = first(1, "break" as const)
-        const calls = Array.from({ length: 20 }, (_, i) => client.put(`k${i}`, "v"))
-        yield* Effect.all(calls, { concurrency: "unbounded" })
-        expect(cluster.data.size).toBe(21)
+        const calls = Array.from({ length: 20 }, () => client.get("a"))
+        expect(yield* Effect.all(calls, { concurrency: "unbounded" })).toEqual(calls.map(() => bytes("1")))
       })
     ))
 
@@ -228,7 +237,7 @@ describe("connections and stores", () => {
     ))
 
   test.each([
-    ["put", (client, options) => client.put("a", "2", { ...options, resendWrites: false })],
+    ["put", (client, options) => client.put("a", "2", options)],
     ["compareAndSwap", (client, options) => client.compareAndSwap("a", "1", "2", options)]
   ])("a store that does not answer: a %s that cannot be sent again uses its whole timeout", (_, write) =>
     onTestClock((client, cluster) =>
@@ -241,15 +250,15 @@ describe("connections and stores", () => {
     )
   )
 
-  test("a store that does not answer: a put is sent to the new leader as soon as the scheduler has one", () =>
+  test("a store that does not answer: a read is sent to the new leader as soon as the scheduler has one", () =>
     onTestClock((client, cluster) =>
       Effect.gen(function* () {
         cluster.misbehave = (storeId) => (storeId === 1 ? "swallow" : undefined)
-        const put = yield* Effect.forkChild(client.put("a", "2", { timeoutMs: 4_000 }))
+        const get = yield* Effect.forkChild(client.get("a", { timeoutMs: 4_000 }))
         yield* advancing(Effect.sleep(1_200))
         cluster.transferLeader("a", 2)
-        yield* advancing(Fiber.join(put))
-        expect(cluster.counted("rawPut")).toBe(2)
+        yield* advancing(Fiber.join(get))
+        expect(cluster.counted("rawGet")).toBe(2)
       })
     ))
 
@@ -321,20 +330,23 @@ describe("connections and stores", () => {
       })
     ))
 
-  test("a put whose answer was lost is sent again, unless resendWrites is false", () =>
+  test.each([
+    ["rawPut", (client) => client.put("a", "2")],
+    ["rawDelete", (client) => client.delete("a")],
+    ["rawBatchPut", (client) => client.batchPut([["a", "2"]])],
+    ["rawBatchDelete", (client) => client.batchDelete(["a"])],
+    ["rawDeleteRange", (client) => client.deleteRange({ start: "a", end: "b" })]
+  ])("a %s whose answer was lost fails as `undetermined` and is not sent again", (name, write) =>
     withClient((client, cluster) =>
       Effect.gen(function* () {
         cluster.misbehave = first(1, "apply-and-break" as const)
-        yield* client.put("a", "2")
-        expect(cluster.counted("rawPut")).toBeGreaterThan(1)
-        cluster.counts.clear()
-        cluster.misbehave = first(1, "apply-and-break" as const)
-        const error = yield* failure(client.put("a", "3", { resendWrites: false }))
+        const error = yield* failure(write(client))
         expect(error.reason).toBe("undetermined")
         expect(error.message).toContain("may have been applied or not, and can still be applied")
-        expect(cluster.counted("rawPut")).toBe(1)
+        expect(cluster.counted(name)).toBe(1)
       })
-    ))
+    )
+  )
 
   test("a compare-and-swap whose answer was lost fails as `undetermined` and is not sent again", () =>
     withClient((client, cluster) =>
@@ -357,7 +369,7 @@ describe("connections and stores", () => {
         const connected = () =>
           Effect.map(makeNetworkClient({ endpoints: cluster.pd?.address ?? "" }), ({ raw }) => raw)
         expect((yield* (yield* connected()).compareAndSwap("a", undefined, "1")).swapped).toBe(true)
-        yield* (yield* connected()).put("a", "2", { resendWrites: false })
+        yield* (yield* connected()).put("a", "2")
         expect(yield* (yield* connected()).get("a")).toEqual(bytes("2"))
       })
     ))

@@ -26,7 +26,7 @@ const everyCall = (client: RawClientService, i: number): ReadonlyArray<Effect.Ef
   return [
     client.get(key, options),
     client.put(key, `${i}`, options),
-    client.put(key, `${i}`, { ...options, resendWrites: false }),
+    client.put(key, `${i}`, options),
     client.delete(keyOf(i + 5), options),
     client.batchGet([key, keyOf(i + 5)], options),
     client.compareAndSwap(key, undefined, "1", options),

@@ -187,11 +187,10 @@ test.each([
   ...rows(
     "must be a boolean",
     () => table.list({ reverse: "false" }),
-    () => raw.put("r", "v", { resendWrites: "false" })
+    () => raw.put("r", "v", { atomic: "false" })
   ),
   ...rows("must be a function", () => closed(open({ onEvent: console }))),
   ...rows("atomic is not used", () => raw.deleteRange({ prefix: "x" }, { atomic: true })),
-  ...rows("never sent twice", () => raw.compareAndSwap("s", "a", "b", { resendWrites: true })),
   ...rows(
     "not encrypted",
     () => db.backup(join(root, "b"), { key: undefined }),

@@ -4,7 +4,7 @@
  */
 
 import { expect } from "bun:test"
-import type { Kv } from "@reefkv/client"
+import { type Kv, KvError } from "@reefkv/client"
 import { scaled } from "../../../../packages/process/src/testing/deadlines.ts"
 
 const writers = 8
@@ -26,6 +26,8 @@ export interface AckedLoad {
   verify(kv: Kv): Promise<void>
   /** The errors of failed puts. */
   readonly failures: () => ReadonlyArray<string>
+  /** The errors that a killed leader does not explain. It can leave one put of each writer `undetermined`. */
+  readonly failuresBesidesKill: () => ReadonlyArray<string>
 }
 
 const padding = "x".repeat(100)
@@ -39,11 +41,13 @@ export const startAckedLoad = (
   const acked: Array<string> = []
   const unknown: Array<string> = []
   const failures: Array<string> = []
+  const besidesKill: Array<string> = []
   let next = 0
   let stopping = false
   let wake: () => void = () => {}
 
   const writer = async (): Promise<void> => {
+    let hasLostAnswer = false
     while (!stopping) {
       const key = `${prefix}${String(next++).padStart(7, "0")}`
       try {
@@ -53,6 +57,8 @@ export const startAckedLoad = (
       } catch (error) {
         unknown.push(key)
         failures.push(String(error))
+        if (!hasLostAnswer && error instanceof KvError && error.reason === "undetermined") hasLostAnswer = true
+        else besidesKill.push(String(error))
         // Without this limit, a client that fails at once would cause an endless loop.
         if (failures.length >= failuresMax) return
       }
@@ -63,6 +69,7 @@ export const startAckedLoad = (
   return {
     acked: () => acked.length,
     failures: () => failures,
+    failuresBesidesKill: () => besidesKill,
     awaitMore: async (more, timeoutMs = putTimeoutMs + 5_000) => {
       const goal = acked.length + more
       const from = acked.length

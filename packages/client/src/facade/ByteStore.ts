@@ -148,14 +148,14 @@ export interface ByteStore extends AsyncDisposable {
   getMany(keys: Iterable<Bytes>, options?: CallOptions): Promise<Array<Uint8Array | undefined>>
   /**
    * Sets the value of a key. When the promise resolves, the value is durable. On a cluster, a write whose answer was lost
-   * is sent again, and its first request can then undo a later write. `resendWrites: false` prevents that.
+   * fails as `undetermined`, and may still be applied later.
    */
   put(key: Bytes, value: Bytes, options?: PutOptions): Promise<void>
   /** Puts many entries at once: fast, but not atomic. */
   putMany(entries: Iterable<readonly [Bytes, Bytes]>, options?: PutOptions): Promise<void>
   delete(key: Bytes, options?: WriteOptions): Promise<void>
   deleteMany(keys: Iterable<Bytes>, options?: WriteOptions): Promise<void>
-  /** Deletes all keys of the range; not atomic. If it is sent again, like `put`, it can delete keys that were written later. */
+  /** Deletes all keys of the range; not atomic. After `undetermined`, it can still delete keys that were written later. */
   deleteRange(range: KeyRangeOptions, options?: WriteOptions): Promise<void>
   /** Entries in key order, read page by page during the iteration. */
   scan(options?: ScanOptions): Scan

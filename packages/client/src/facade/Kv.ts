@@ -119,8 +119,6 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
     },
     compareAndSwap: async (key, expected, value, options) => {
       check("compareAndSwap", options, names.put)
-      if (options?.resendWrites)
-        warnOfArgument("compareAndSwap", "resendWrites is not used; a swap is never sent twice")
       return run(client.compareAndSwap(key, expected, value, options))
     },
     getTtl: async (key, options) => {

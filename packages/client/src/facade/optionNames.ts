@@ -21,7 +21,7 @@ type Names<Options> = Record<keyof Options, true>
 const namesOf = <Options>(names: Names<Options>): ReadonlyArray<string> => Object.keys(names)
 
 const call: Names<CallOptions> = { timeoutMs: true, columnFamily: true }
-const write: Names<WriteOptions> = { ...call, resendWrites: true, atomic: true }
+const write: Names<WriteOptions> = { ...call, atomic: true }
 const range: Names<KeyRangeOptions> = { prefix: true, start: true, end: true }
 const txnScan: Names<TxnScanOptions> = { ...range, limit: true, reverse: true, keysOnly: true }
 const client: Names<ClientOptions> = {
@@ -30,7 +30,6 @@ const client: Names<ClientOptions> = {
   regionsMax: true,
   openCallsMax: true,
   watchBytesMax: true,
-  resendWrites: true,
   isolation: true,
   onWatchWarning: true
 }

@@ -1,4 +1,4 @@
-/** `import --raw` through a gateway that drops the connection of one write. */
+/** `import --raw` and `put` through a gateway that drops the connection of one write. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { once } from "node:events"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
@@ -42,10 +42,14 @@ afterAll(async () => {
 })
 
 test.each([
-  { isResent: true, lastKey: "state", warning: /^warning: check the key state, which the file repeats: .* sent twice/ },
-  { isResent: true, lastKey: "other", warning: /^$/ },
+  {
+    isResent: true,
+    lastKey: "state",
+    warning: /follows\nwarning: check the key state, which the file repeats: .* sent twice/
+  },
+  { isResent: true, lastKey: "other", warning: /^warning: .* attempt 2 of 7 follows$/ },
   { isResent: false, lastKey: "state", warning: /^$/ }
-])("import warns only of a key that was resent and is set again: %j", async ({ isResent, lastKey, warning }) => {
+])("import names only a key that was resent and is set again: %j", async ({ isResent, lastKey, warning }) => {
   const between = Array.from({ length: batchItemsMax }, (_, i) => ({ key: `${i}`, value: "" }))
   const lines = [{ key: "state", value: "draft" }, ...between, { key: lastKey, value: "final" }]
   const file = join(directory, "lines.jsonl")
@@ -69,7 +73,13 @@ test.each([{}, { expires_at: 4_000_000_000 }])("a write whose connection is drop
   await importLines([{ key, value: "draft", ...expiry }])
   expect([dropsAt, await runAt(cluster.address, "get", key)]).toEqual([undefined, ["draft"]])
   const { err } = await importLines([{ key, value: "draft", ...expiry }, ...between, { key, value: "final" }])
-  expect(err).toStartWith(`warning: check the key ${key},`)
+  expect(err).toContain(`\nwarning: check the key ${key},`)
+})
+
+test("put does not repeat a write whose answer was lost, and says that it can still be applied", async () => {
+  dropsAt = "draft"
+  expect(await runAt(cluster.address, "put", "once", "draft")).toContain("can still be applied")
+  expect(await runAt(cluster.address, "get", "once")).not.toEqual(["draft"])
 })
 
 test("an import does not warn of a repeated key that was sent once, after another key was resent", () => {

@@ -7,14 +7,11 @@
  * - it fails with KvError, whose reason says whether data may have changed;
  * - interrupting it ends the wait, but a write that was already sent may still be applied.
  *
- * A write whose answer was lost is sent again, unless `resendWrites` is false. So a write can be applied twice:
- * 1. Client A puts 1; the store applies it, but the answer is lost.
- * 2. Client B puts 2.
- * 3. Client A sends its put again, and the value is 1 again.
- *
- * The first request can also arrive after the second, and so after A's next write.
- *
- * A compare-and-swap is sent again only if the store said that it was not applied.
+ * A write is sent again only if it certainly was not applied. If its answer was lost, it fails as `undetermined`,
+ * because a store cannot recognize a second copy:
+ * 1. Client A puts 1, and the connection breaks while the request is on its way.
+ * 2. Client A sends the put again, which succeeds, and then puts 2.
+ * 3. The first request arrives, and the value is 1 again, although both puts have succeeded.
  */
 import type { metapb, RegionId } from "@reefkv/wire"
 import { Context, type Effect, type Stream } from "effect"

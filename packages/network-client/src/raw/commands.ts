@@ -22,7 +22,6 @@ import type { StoreCall } from "../store/StoreCall.ts"
 /** The options of a write. */
 export interface WriteHow {
   readonly cf: string
-  readonly resend: boolean
   /** True if the write must be atomic with respect to compare-and-swaps of its keys. */
   readonly forCas: boolean
   readonly whyRefused?: CommandKind["whyRefused"]
@@ -64,7 +63,7 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
   readonly kind = "batch"
   readonly before = false
   readonly write = true
-  readonly resend: boolean
+  readonly resend = false
   readonly key: Uint8Array
   readonly codec: KeyCodec
   readonly value: Uint8Array
@@ -81,7 +80,6 @@ export class PutCommand implements Command<kvrpcpb.RawPutResponse>, BatchTranspo
     this.cf = how.cf
     this.ttl = ttl
     this.forCas = how.forCas
-    this.resend = how.resend
     this.whyRefused = how.whyRefused
     this.transport = this
   }
@@ -120,8 +118,8 @@ const batched = <Name extends BatchedName>(
 const READ = { write: false, resend: true }
 
 export const deleteCommand = (codec: KeyCodec, key: Uint8Array, how: WriteHow): Command<kvrpcpb.RawDeleteResponse> => {
-  const { cf, forCas, resend, whyRefused } = how
-  return batched("rawDelete", key, { write: true, resend, whyRefused }, ({ context }) => ({
+  const { cf, forCas, whyRefused } = how
+  return batched("rawDelete", key, { write: true, resend: false, whyRefused }, ({ context }) => ({
     context,
     key: codec.encodeKey(key),
     cf,
@@ -154,9 +152,9 @@ export const batchPutCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<PairItem>,
   ttl: number,
-  { cf, forCas, resend, whyRefused }: WriteHow
+  { cf, forCas, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchPutResponse, PairItem> =>
-  forItems("rawBatchPut", items, { write: true, resend, whyRefused }, ({ context }, taken) =>
+  forItems("rawBatchPut", items, { write: true, resend: false, whyRefused }, ({ context }, taken) =>
     kvrpcpb.RawBatchPutRequest.create({
       context,
       pairs: taken.map(({ key, value }) => kvrpcpb.KvPair.create({ key: codec.encodeKey(key), value })),
@@ -169,9 +167,9 @@ export const batchPutCommand = (
 export const batchDeleteCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,
-  { cf, forCas, resend, whyRefused }: WriteHow
+  { cf, forCas, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchDeleteResponse, KeyItem> =>
-  forItems("rawBatchDelete", items, { write: true, resend, whyRefused }, ({ context }, taken) => ({
+  forItems("rawBatchDelete", items, { write: true, resend: false, whyRefused }, ({ context }, taken) => ({
     context,
     keys: encodeKeys(codec, taken),
     cf,
@@ -182,9 +180,9 @@ export const batchDeleteCommand = (
 export const deleteRangeCommand = (
   codec: KeyCodec,
   range: Range,
-  { cf, resend, whyRefused }: WriteHow
+  { cf, whyRefused }: WriteHow
 ): Command<kvrpcpb.RawDeleteRangeResponse> =>
-  batched("rawDeleteRange", range.start, { write: true, resend, whyRefused }, (region) => {
+  batched("rawDeleteRange", range.start, { write: true, resend: false, whyRefused }, (region) => {
     return { context: region.context, ...requestBounds(codec, region, range), cf }
   })
 

@@ -62,7 +62,6 @@ export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]):
   const how = (options: WriteOptions | undefined): WriteHow => ({
     whyRefused: writeGuard(cfOf(options)),
     cf: cfOf(options),
-    resend: options?.resendWrites ?? settings.resendWrites,
     forCas: options?.atomic ?? false
   })
 

@@ -21,7 +21,7 @@ const kinds = [
 ]
 const clients = []
 for (const kind of kinds) {
-  const kv = await connect(address, { resendWrites: false, timeoutMs: 120_000, connectTimeoutMs: 120_000 })
+  const kv = await connect(address, { timeoutMs: 120_000, connectTimeoutMs: 120_000 })
   await kind.before(kv, `${prefix}/${kind.name}`)
   clients.push({ ...kind, kv })
 }

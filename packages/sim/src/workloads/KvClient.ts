@@ -1,8 +1,7 @@
 /**
  * Wraps the client of packages/client for workloads: it runs one operation at a time and adds the operation to the
  * history. The real client code finds regions and leaders, and retries. A write whose answer was lost has an unknown
- * outcome. In a run with `resendsWrites`, the client sends a put or a delete again, and each lost attempt is recorded as
- * one more write of unknown outcome.
+ * outcome.
  *
  * The client's fibers run on the host `clients`.
  */
@@ -11,7 +10,6 @@ import type { Cluster, LateRequests, Operation, Rng } from "@reefkv/sim-world/in
 import { makeSimClient, type SimClient } from "@reefkv/sim-world/internal"
 import { type kvrpcpb, type metapb, services } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
-import { resendingOf, resendsOf } from "./clientSettings.ts"
 import type { RunOptions } from "./options.ts"
 
 /** The parts of a run that a client uses. */
@@ -305,17 +303,8 @@ export class KvClient {
     done: Done
   ): void {
     const record = this.recorder()
-    let resends = (): number => 0
-    const counted = (client: SimClient) => {
-      const before = resendsOf(client.raw)
-      if (this.around.options.resendsWrites === true) resends = () => resendsOf(client.raw) - before
-      return by(client)
-    }
-    this.run(`${operation.type} ${key}`, key, counted, (end) => {
-      if (end.type !== "given up") {
-        for (let left = resends(); left > 0; left--) record(key, operation, false)
-        record(key, operation, end.type === "answered")
-      }
+    this.run(`${operation.type} ${key}`, key, by, (end) => {
+      if (end.type !== "given up") record(key, operation, end.type === "answered")
       done(end.type === "answered" ? { type: "done" } : end)
     })
   }
@@ -354,9 +343,8 @@ export class KvClient {
     this.busy = true
     const runningMs = (): number => world.nowMs - (this.around.nemesis.late?.pausedMsOf(clients) ?? 0)
     const sinceMs = runningMs()
-    const all = { ...settings, ...resendingOf(this.around.options) }
     this.client ??= clients.fork(
-      Scope.provide(makeSimClient({ host: clients, scheduler, rpc, hostOf }, all), Scope.makeUnsafe())
+      Scope.provide(makeSimClient({ host: clients, scheduler, rpc, hostOf }, settings), Scope.makeUnsafe())
     )
     const operation = Effect.flatMap(Fiber.join(this.client), (client) => {
       if (this.rng.chance(options.wander)) this.mislead(client, key)

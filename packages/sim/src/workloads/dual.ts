@@ -9,7 +9,6 @@ import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
-import { resendingOf, resendsOf } from "./clientSettings.ts"
 import type { Acting } from "./load.ts"
 import { drawOptions, type RunOptions } from "./options.ts"
 import { trouble } from "./trouble.ts"
@@ -144,25 +143,11 @@ class Owner implements Acting {
     }
   }
 
-  /** Runs a raw write. If the client has resent it, a lost attempt may still be applied after later writes. */
-  private resendable<A>(
-    raw: RawClientService,
-    keys: ReadonlyArray<string>,
-    value: Value,
-    write: Effect.Effect<A, KvError>
-  ) {
-    const before = resendsOf(raw)
-    return Effect.map(write, () => {
-      if (this.run.options.resendsWrites !== true || resendsOf(raw) === before) return
-      for (const key of keys) this.of("raw", key).unknown.add(value)
-    })
-  }
-
   private put(kind: Kind, keys: ReadonlyArray<string>, done: () => void): void {
     const value = `${kind}-${this.name}-${++this.written}`.padEnd(this.rng.chance(0.2) ? longBytes : 0)
     const write = ({ raw, txn }: Clients) =>
       kind === "raw"
-        ? this.resendable(raw, keys, value, raw.batchPut(keys.map((key) => [key, value] as const)))
+        ? raw.batchPut(keys.map((key) => [key, value] as const))
         : txn.transaction((own) =>
             Effect.sync(() => {
               for (const key of keys) own.put(key, value)
@@ -175,7 +160,7 @@ class Owner implements Acting {
     const keys = this.keys.slice(this.keys.indexOf(start))
     const remove = ({ raw, txn }: Clients) =>
       kind === "raw"
-        ? this.resendable(raw, keys, undefined, raw.deleteRange({ start, end: `${this.name}0` }))
+        ? raw.deleteRange({ start, end: `${this.name}0` })
         : txn.transaction((own) =>
             Effect.sync(() => {
               for (const key of keys) own.delete(key)
@@ -221,10 +206,9 @@ class Owner implements Acting {
     const { cluster } = this.run
     const { clients: host, rpc, scheduler, world } = cluster
     const wires = { host, scheduler, rpc, hostOf: (storeId: number) => cluster.storeOf(storeId)?.host }
-    const settings = { ...timeouts, ...resendingOf(this.run.options) }
-    const raw = Effect.map(makeSimClient(wires, settings), (client) => client.raw)
+    const raw = Effect.map(makeSimClient(wires, timeouts), (client) => client.raw)
     this.clients ??= host.fork(
-      Scope.provide(Effect.all({ raw, txn: makeSimTxnClient(wires, settings, "DUAL") }), Scope.makeUnsafe())
+      Scope.provide(Effect.all({ raw, txn: makeSimTxnClient(wires, timeouts, "DUAL") }), Scope.makeUnsafe())
     )
     this.isBusy = true
     host.fork(Effect.result(Effect.flatMap(Fiber.join(this.clients), use))).addObserver((exit) => {

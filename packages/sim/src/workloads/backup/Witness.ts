@@ -9,7 +9,6 @@ import { makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/int
 import { services } from "@reefkv/wire"
 import { Effect, Schedule, Stream } from "effect"
 import type { Run } from "../../Run.ts"
-import { resendingOf, resendsOf } from "../clientSettings.ts"
 import type { KvClient } from "../KvClient.ts"
 import { type Objects, wiresOf } from "./Writers.ts"
 
@@ -42,8 +41,6 @@ export class Witness {
   private readonly rng: Rng
   private readonly deleter: KvClient
   private readonly raw = new Map<string, "put" | "deleted">()
-  /** These raw keys are never deleted, because a lost attempt of their put could restore them. */
-  private readonly resent = new Set<string>()
   private readonly doomed: Array<string> = []
   private keys = 0
 
@@ -61,7 +58,7 @@ export class Witness {
   readonly work = Effect.fnUntraced({ self: this }, function* () {
     const { rng, run } = this
     const wires = wiresOf(run, run.cluster.clients)
-    const { raw } = yield* makeSimClient(wires, { ...settings, ...resendingOf(run.options) })
+    const { raw } = yield* makeSimClient(wires, settings)
     const txn = yield* makeSimTxnClient(wires, settings, "DUAL")
     const deletions = rng.pick([0, 0.3, 1])
     while (!this.isEnding) {
@@ -102,15 +99,11 @@ export class Witness {
   private putRaw(raw: RawClientService): Effect.Effect<void, KvError> {
     // These raw keys sort between the transactions' keys, so they are spread over all regions.
     const key = `key/0${this.rng.below(3)}${this.rng.below(10)}/raw${++this.keys}`
-    const before = resendsOf(raw)
-    return Effect.map(raw.put(key, key), () => {
-      this.raw.set(key, "put")
-      if (this.run.options.resendsWrites === true && resendsOf(raw) > before) this.resent.add(key)
-    })
+    return Effect.map(raw.put(key, key), () => void this.raw.set(key, "put"))
   }
 
   private deleteRaw(raw: RawClientService): Effect.Effect<void, KvError> {
-    const key = [...this.raw.keys()].find((one) => !this.rawDeletes.has(one) && !this.resent.has(one))
+    const key = [...this.raw.keys()].find((one) => !this.rawDeletes.has(one))
     if (key === undefined) return Effect.void
     this.rawDeletes.add(key)
     return Effect.map(raw.delete(key), () => void this.raw.set(key, "deleted"))

@@ -46,8 +46,7 @@ export class Callers {
     this.run = run
     this.steps = steps
     this.host = new Host(run.world, "application")
-    // Do not resend writes, because a resent write can take effect twice, which the history's checker does not allow.
-    const connect = makeSimClients(wiresOf(run, this.host), { resendWrites: false })
+    const connect = makeSimClients(wiresOf(run, this.host), {})
     this.clients = run.wait("the application has started", (done) => start(this.host, connect, done))
   }
 
