@@ -126,16 +126,17 @@ export const serializableSuite = (name: string, open: () => Promise<Opened>): vo
       expect(await runsWith(drain, { k4: "x" })).toBe(1)
     })
 
-    test("a read that is not awaited counts", async () => {
-      for (const [i, read] of [(tx) => tx.getMany(["k2"]), (tx) => tx.getString("k2"), scan({})].entries()) {
+    test("a read that is not awaited fails the transaction", async () => {
+      for (const read of [(tx) => tx.getMany(["k2"]), (tx) => tx.getString("k2"), scan({})]) {
         let started: Promise<unknown>
         const startAndEnd = (tx) => {
           tx.put("out", "1")
           started = read(tx)
         }
-        expect(await runsWith((tx) => tx.timestamp(), { k2: `x${i}` }, startAndEnd)).toBe(2)
+        expect((await failureOf(kv.transaction(startAndEnd, serializable))).message).toContain("Await every call")
         await started
       }
+      expect(await kv.snapshot().get("out")).toBeUndefined()
     })
 
     test("a key that was read and is then locked must be unchanged", async () => {

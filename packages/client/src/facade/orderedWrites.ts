@@ -14,6 +14,7 @@ import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
 import type { ByteStore, KvTransaction } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { hold } from "./idle.ts"
+import { countCalls } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { reachabilityProbe } from "./reachabilityProbe.ts"
 import { checkingSurplus, checkSurplus } from "./unusedArguments.ts"
@@ -134,7 +135,10 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
   const transaction: ByteStore["transaction"] = (body, options) => {
     if (typeof body !== "function") return store.transaction(body, options)
     const untilClosed = async (txn: KvTransaction) => {
+      const awaited = countCalls(txn)
       const result = await body(txn)
+      const checking = awaited.check()
+      if (checking !== undefined) await checking
       if (queue.snapshots !== undefined) await queue.snapshots
       queue.checkNotGivenUp()
       return result

@@ -27,6 +27,9 @@ const endsBeside = async (call: Promise<unknown>, read: () => Promise<unknown>, 
   return reads < max
 }
 
+const refusal = (call: Promise<unknown>) =>
+  expect(call).rejects.toThrow("returned before all calls on tx had ended, so nothing was written")
+
 const write = (key: number) => db.transaction((tx) => tx.in(items).put([key], 1))
 
 const reads: Record<string, () => () => Promise<unknown>> = {
@@ -84,17 +87,18 @@ test.each([
   ["the transaction", 70, (tx) => tx.in(items).get(0)],
   ["db", 4, () => db.in(items).get(0)],
   ["an inner transaction", 4, () => db.transaction((inner) => inner.in(items).get(0))]
-])("the commit waits for a task that reads through %s for several ticks between two writes", async (_, ticks, read) => {
+])("a task that reads through %s for several ticks between two writes is refused", async (_, ticks, read) => {
   let task: Promise<void> | undefined
-  await db.transaction((tx) => {
+  const running = db.transaction((tx) => {
     task = (async () => {
       await tx.in(items).put([1], 1)
       for (let i = 0; i < ticks * callsPerLoopTick; i++) await read(tx)
       await tx.in(items).put([2], 2)
-    })()
+    })().catch(({ message }) => expect(message).toContain("the transaction has ended"))
   })
+  await refusal(running)
   await task
-  expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
+  expect(await db.in(items).getMany([1, 2])).toEqual([undefined, undefined])
 })
 
 const readTimes = async (count: number) => {
@@ -107,47 +111,27 @@ test.each([
   { loaderReads: 300, others: 0, isLeftRunning: false },
   { loaderReads: 30, others: 50, isLeftRunning: false },
   { loaderReads: 6, others: 300, isLeftRunning: false }
-])(
-  "the commit waits for a task that awaits a loader from outside: %j",
-  async ({ isLeftRunning, loaderReads, others }) => {
-    const started = Promise.withResolvers<void>()
-    const [loader, ...traffic] = Array.from({ length: 1 + others }, () =>
-      started.promise.then(() => readTimes(loaderReads))
-    )
-    let task: Promise<void> | undefined
-    await db.transaction((tx) => {
-      task = (async () => {
-        await tx.in(items).put([1], 1)
-        started.resolve()
-        await loader
-        await tx.in(items).put([2], 2)
-      })()
-      return isLeftRunning ? undefined : started.promise
-    })
-    await Promise.all([task, ...traffic])
-    expect(await db.in(items).getMany([1, 2])).toEqual([1, 2])
-  }
-)
-
-test("each write of a task renews the wait for other callers", async () => {
-  const gates = [1, 2, 3].map(() => Promise.withResolvers<void>())
-  const loaders = gates.map(({ promise }) => promise.then(() => readTimes(700)))
+])("a task that awaits a loader from outside is refused: %j", async ({ isLeftRunning, loaderReads, others }) => {
+  const started = Promise.withResolvers<void>()
+  const [loader, ...traffic] = Array.from({ length: 1 + others }, () =>
+    started.promise.then(() => readTimes(loaderReads))
+  )
   let task: Promise<void> | undefined
-  await db.transaction((tx) => {
+  const running = db.transaction((tx) => {
     task = (async () => {
-      for (const [i, gate] of gates.entries()) {
-        await tx.in(items).put([1], i)
-        gate.resolve()
-        await loaders[i]
-      }
+      await tx.in(items).put([1], 1)
+      started.resolve()
+      await loader
       await tx.in(items).put([2], 2)
-    })()
+    })().catch(({ message }) => expect(message).toContain("the transaction has ended"))
+    return isLeftRunning ? undefined : started.promise
   })
-  await task
-  expect(await db.in(items).get(2)).toBe(2)
+  await refusal(running)
+  await Promise.all([task, ...traffic])
+  expect(await db.in(items).getMany([1, 2])).toEqual([undefined, undefined])
 })
 
-test("beside a loop, the commit has all writes of forEach(async ...)", async () => {
+test("beside a loop, forEach(async ...) is refused", async () => {
   const keys = Array.from({ length: 200 }, (_, i) => i + 1)
   const writing = db.transaction((tx) => {
     keys.forEach(async (key) => {
@@ -155,8 +139,9 @@ test("beside a loop, the commit has all writes of forEach(async ...)", async () 
       await tx.in(items).put([-key], await tx.in(items).get(key))
     })
   })
-  expect(await endsBeside(writing, reads.get())).toBe(true)
-  expect(await db.in(items).count()).toBe(1 + 2 * keys.length)
+  expect(await endsBeside(writing.catch(String), reads.get())).toBe(true)
+  await refusal(writing)
+  expect(await db.in(items).count()).toBe(1)
 })
 
 test("a commit in two phases renews its limit once, although a reader overtakes it during each renewal", async () => {

@@ -135,10 +135,12 @@ describe("the time limit", () => {
     })
     await pause(1)
     let late: Promise<unknown> | undefined
-    await db.raw.transaction(async (txn) => {
+    const ending = db.raw.transaction(async (txn) => {
       late = failure(txn.getForUpdate("k"))
       await pause(100)
+      throw new Error("given up")
     })
+    expect(await failure(ending)).toMatchObject({ message: "given up" })
     await holder
     expect(await late).toMatchObject({ reason: "invalid-argument" })
     expect(await timed(() => db.raw.transaction((txn) => txn.getForUpdate("k")))).toEqual({ result: undefined, ms: 0 })

@@ -1,10 +1,15 @@
-/** Whether a commit has all writes of a task that its function has not awaited must not depend on microtask counts. */
+/** A commit never has only some writes of a task that its function has not awaited, whatever the microtask counts. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const items = collection("items", { key: [Number, Number], value: unchecked<number>() })
 const writesOfTask = 6
+const outcomeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => "committed",
+    ({ message }) => (message.includes("returned before all calls on tx had ended") ? "refused" : message)
+  )
 
 let world: VirtualStore
 let db: Database
@@ -20,54 +25,53 @@ test.each([
   ["takes its timestamp", (tx) => tx.timestamp()],
   ["reads", (tx) => tx.in(items).get(-1, 0)],
   ["writes", (tx) => tx.in(items).put([-1, 0], 1)]
-])("the commit waits for a task that is between two writes when a function that %s ends", async (_, call) => {
+])("a task that is between two writes when a function that %s ends writes all or nothing", async (_, call) => {
   for (let microtasks = 0; microtasks < 40; microtasks++) {
-    let outcome: Promise<string> | undefined
-    await db.transaction(async (tx) => {
-      const task = async () => {
+    let task: Promise<void> | undefined
+    const running = db.transaction(async (tx) => {
+      task = (async () => {
         for (let i = 0; i < writesOfTask; i++) await tx.in(items).put([microtasks, i], i)
-        return "done"
-      }
-      outcome = task().catch(String)
+      })()
       await call(tx)
       for (let i = 0; i < microtasks; i++) await undefined
     })
+    const outcome = await outcomeOf(running)
+    await task
     const rows = await db.in(items).count({ prefix: [microtasks] })
-    expect([microtasks, await outcome, rows]).toEqual([microtasks, "done", writesOfTask])
-  }
-})
-
-test("the commit waits for a task that reads before each write, beside a function that writes", async () => {
-  for (let microtasks = 0; microtasks < 40; microtasks++) {
-    let outcome: Promise<string> | undefined
-    await db.transaction(async (tx) => {
-      const task = async () => {
-        for (let i = 0; i < 2; i++) await tx.in(items).put([microtasks, i], await tx.in(items).count({ prefix: [-1] }))
-        return "done"
-      }
-      outcome = task().catch(String)
-      await undefined
-      await tx.in(items).put([-1, 0], 1)
-      for (let i = 0; i < microtasks; i++) await undefined
-    })
-    expect([microtasks, await outcome]).toEqual([microtasks, "done"])
+    expect([microtasks, outcome, rows]).toEqual([
+      microtasks,
+      ...(rows === 0 ? ["refused", 0] : ["committed", writesOfTask])
+    ])
+    // The task has ended before the function only after many microtasks.
+    if (microtasks < 10) expect(outcome).toBe("refused")
   }
 })
 
 test.each([
-  ["count", (table) => table.count()],
-  ["list", async (table) => (await table.list().toArray()).length]
-])(
-  "after a write, the commit waits for a task that is still in its first %s when the function ends",
-  async (_, countIn) => {
-    await db.transaction(async (tx) => {
-      const table = tx.in(items)
-      await table.put([-1, 0], 1)
-      void countIn(table).then((count) => table.put([0, 0], count))
+  ["has written", true],
+  ["has not written", false]
+])("a task that starts to write just after a function that %s writes all or nothing", async (_, writes) => {
+  const outcomes = new Set<string>()
+  for (let microtasks = 0; microtasks < 40; microtasks++) {
+    let task: Promise<unknown> | undefined
+    const running = db.raw.transaction((tx) => {
+      if (writes) tx.put(`${microtasks}/first`, "v")
+      task = (async () => {
+        for (let i = 0; i < microtasks; i++) await undefined
+        for (let i = 0; i < writesOfTask; i++) await tx.put(`${microtasks}/${i}`, "v")
+      })().catch(({ reason }) => reason)
     })
-    expect(await db.in(items).get(0, 0)).toBe(1)
+    outcomes.add(`${await outcomeOf(running)}, ${await task}`)
+    const stored = await db.raw
+      .snapshot()
+      .scan({ prefix: `${microtasks}/` })
+      .toArray()
+    expect([microtasks, stored]).toEqual([microtasks, []])
   }
-)
+  // A transaction without writes does not wait, so a later task finds it ended.
+  const late = writes ? [] : ["refused, invalid-argument", "committed, invalid-argument"]
+  expect([...outcomes]).toEqual(["refused, undefined", ...late])
+})
 
 test("the function of an update does not run within the call", async () => {
   const orderIn = async (table) => {

@@ -98,11 +98,6 @@ test("the calls of a queue that name one id keep their order", async () => {
   expect(await db.in(mail).repeating()).toEqual([])
 })
 
-test("a transaction commits the messages that its function has not awaited", async () => {
-  await db.transaction((tx) => void tx.in(mail).send("hi"))
-  expect(await db.in(mail).counts()).toMatchObject({ waiting: 1 })
-})
-
 test("the functions of an update and of a transaction can write the same row through db", async () => {
   const table = db.in(items)
   let inner: Promise<unknown> | undefined
@@ -215,15 +210,18 @@ test("a putMany holds its place for each key while its schema waits", async () =
   expect(await table.getMany([[1], [2]])).toEqual([50, undefined])
 })
 
-test("the commit waits for a call that starts when an unawaited one ends", async () => {
+test("a refusal waits for a call that starts when an unawaited one ends", async () => {
   const slow = checkedBy((ms) => world.clock.pause(ms))
-  await db.transaction((tx) => {
-    void tx
+  let task: Promise<unknown> | undefined
+  const running = db.transaction((tx) => {
+    task = tx
       .in(slow)
       .put([1], 5)
       .then(() => tx.in(slow).put([2], 50))
   })
-  expect(await db.in(slow).getMany([[1], [2]])).toEqual([5, 50])
+  await expect(running).rejects.toThrow("nothing was written")
+  await task
+  expect(await db.in(slow).count()).toBe(0)
 })
 
 test("a loop does not see its first write on a later page", async () => {

@@ -94,8 +94,9 @@ test("a count by an index leaves no rejection behind if its transaction ends at 
         .count()
         .catch(({ reason }) => reason)
       for (let step = 0; step < steps; step++) await undefined
+      throw new Error("sold out")
     }
-    await db.transaction(body)
+    await expect(db.transaction(body)).rejects.toThrow("sold out")
     outcomes.add(await counting)
   }
   await nextTurn()

@@ -23,13 +23,6 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     to: "true"
   },
   {
-    name: "a commit does not wait for unawaited writes",
-    rows: 12,
-    in: "CallOrder.settled",
-    from: "this.open === 0",
-    to: "true"
-  },
-  {
     name: "close does not wait for accepted writes",
     rows: 12,
     in: "WriteQueue.until",

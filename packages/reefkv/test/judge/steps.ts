@@ -70,10 +70,6 @@ export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
   "unawaited writes": (draw) => atOnce(some(12, () => write(draw, 0))),
   burst: (draw) => atOnce(some(2 * draw.size(), () => write(draw, 0, true))),
   "unawaited calls in a transaction": (draw) => transaction(draw, atOnce(some(12, () => anyCall(draw)))),
-  "a transaction returns before its writes end": (draw) => {
-    const { on, text } = atOnce(some(6, () => write(draw, 0.3)))
-    return { text, on: async (side) => (await side.transaction(async (tx) => ({ open: on(tx) }), "snapshot")).open }
-  },
   "close with open writes": (draw) => {
     const { on, text } = atOnce(some(8, () => write(draw, 0)))
     return { text, on: (side) => Promise.all([on(side), side.restart()]) }

@@ -9,6 +9,7 @@ import { partsOf, storedKey } from "../../store/storedKey.ts"
 import { cursorOf, rangeAfter, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
 import { pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
 import { withWarning } from "./listOf.ts"
+import { PageItems } from "./PageItems.ts"
 
 export interface CounterListOptions {
   /** Selects the counters whose keys begin with these whole parts. */
@@ -88,13 +89,16 @@ export const listCounters = (access: ReadAccess, options: CounterListOptions = {
       range = restOf(range, last[0], reverse)
     }
   }
-  async function* first(count: number): AsyncGenerator<Row> {
-    const open = async (view: KvSnapshot) => pages(view, count)
-    for await (const page of pagesInView(access, open, count, () => {})) yield* page
-  }
+  const first = (count: number) =>
+    pagesInView(
+      access,
+      async (view) => pages(view, count),
+      count,
+      () => {}
+    )
   const gathered = async (count: number): Promise<Array<Row>> => {
     const rows: Array<Row> = []
-    for await (const row of first(count)) rows.push(row)
+    for await (const page of first(count)) rows.push(...page)
     return rows
   }
   const methods: Omit<CounterList, typeof Symbol.asyncIterator> = {
@@ -108,5 +112,6 @@ export const listCounters = (access: ReadAccess, options: CounterListOptions = {
     }
   }
   const list = checkingSurplus(methods, { keys: 0, page: 0, toArray: 0, values: 0 })
-  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: () => first(limit) }, withWarning)
+  const iterate = () => new PageItems(first(limit), (row) => row, access.calls?.awaited)
+  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: iterate }, withWarning)
 }

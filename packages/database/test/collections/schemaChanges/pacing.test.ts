@@ -83,7 +83,7 @@ test("a loop of searches that read all rows lets a transaction commit", async ()
   expect(searches).toBeLessThan(100)
 })
 
-test.each(["tx", "db"])("a commit waits for an unawaited task that searches all rows through %s", async (through) => {
+test.each(["tx", "db"])("an unawaited task that searches all rows through %s is refused", async (through) => {
   await using world = await virtualStore()
   const db = world.process()
   await db.in(bare).putMany(Array.from({ length: 1_500 }, (_, n) => [n, { n }]))
@@ -91,10 +91,12 @@ test.each(["tx", "db"])("a commit waits for an unawaited task that searches all 
     for (let n = 0; n < 5; n++) await { db, tx }[through].in(indexed).by("n", n).values()
     await tx.in(bare).put(2, { n: -2 })
   }
-  const tasks = await db.transaction(async (tx) => {
+  let running: Promise<void> | undefined
+  const committing = db.transaction(async (tx) => {
     await tx.in(bare).put(1, { n: -1 })
-    return [task(tx)]
+    running = task(tx)
   })
-  await Promise.all(tasks)
-  expect(await db.in(bare).getMany([1, 2])).toEqual([{ n: -1 }, { n: -2 }])
+  await expect(committing).rejects.toThrow("nothing was written")
+  await running
+  expect(await db.in(bare).getMany([1, 2])).toEqual([{ n: 1 }, { n: 2 }])
 })
