@@ -17,5 +17,17 @@ export const accepted: ReadonlyArray<Accepted> = [
     example: "counters/unchecked/0",
     covers: ({ at, previous, today }) =>
       at === "ByteStore#transaction" && today === previous.replace(/^\["snapshot",/, '["serializable",')
+  },
+  {
+    change: "The event `task-not-awaited` is gone",
+    example: "rows/zod/0",
+    covers: ({ at, previous, today }) =>
+      at === "events" && previous.startsWith('{type: "task-not-awaited"') && today === ""
+  },
+  {
+    change: "a transaction whose function returns while a call on `tx` is running fails",
+    example: "rows/zod/0",
+    covers: ({ step, today }) =>
+      step === "transaction: returns before its call ends" && today === 'throws KvError(reason: "invalid-argument")'
   }
 ]

@@ -29,16 +29,8 @@ const tasksOf = (p: Program, accounts, jobs) => {
         await tx.in(accounts).update(0, raise)
         await pause(20)
       }),
-    "transaction with forEach": () =>
-      db.transaction((tx) => {
-        ;[0, 1].forEach(
-          async (id) =>
-            await tx
-              .in(accounts)
-              .update(id, raise)
-              .catch(() => {})
-        )
-      }),
+    "transaction with Promise.all": () =>
+      db.transaction((tx) => Promise.all([0, 1].map((id) => tx.in(accounts).update(id, raise)))),
     "list.update": () => table.by("team", 0).update(raise),
     load: () => table.load([[8, { team: 8, cents: 0 }]], { overwrite: true }),
     add: () => db.add("count", 1n),
@@ -85,7 +77,7 @@ export const openBank = async (p: Program, { fields, objects }: Library) => {
   const accounts = reefkv.collection("accounts", { key: [Number], value, index: ["team"], ...options })
   const jobs = reefkv.queue(queueName, { value: reefkv.unchecked() })
   await p.step(firstWrite, () => db.in(accounts).putMany([0, 1, 2].map((id) => [id, { team: id % 2, cents: 100 }])))
-  const tasks = p.withoutTimed(tasksOf(p, accounts, jobs), ["transaction with forEach"])
+  const tasks = tasksOf(p, accounts, jobs)
   return { accounts, jobs, options, value, tasks }
 }
 

@@ -111,6 +111,9 @@ const stepsOf = (p: Program, subject: Subject, { copies, users }) => {
         table.patch(0, model.fields()).catch(ignoreError)
         return table.get(0)
       }),
+    // The call only reads, so the rows of later steps are the same whether the transaction commits or not.
+    "transaction: returns before its call ends": () =>
+      db.transaction((tx) => void tx.in(users).count().catch(ignoreError)),
     "transaction: used after its end": async () => {
       const table = await db.transaction((tx) => {
         const own = tx.in(users)
