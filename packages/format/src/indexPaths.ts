@@ -16,7 +16,7 @@ export interface IndexWithOptions<On> {
   readonly on: On
   /**
    * Compares strings without regard to their case, or to whether their accents are composed. Rows keep their own
-   * spelling. It applies to all fields of `on`, including a tenant's id.
+   * spelling. An index on several fields needs `ignoreCaseIn` instead.
    */
   readonly ignoreCase?: boolean | undefined
   /** Works like `ignoreCase`, but only for these fields of `on`, such as `["name"]`. */

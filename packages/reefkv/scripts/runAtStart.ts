@@ -13,7 +13,7 @@ const program = `
   globalThis.called = new Set()
   const { collection, open, unchecked } = await import("./index.js")
   const rows = collection("rows", { key: [Number], value: unchecked() })
-  for (const directory of [undefined, "data"]) {
+  for (const directory of [":memory:", "data"]) {
     const db = await open(directory)
     await db.in(rows).put([1], { name: "Ada" })
     await db.in(rows).get(1)

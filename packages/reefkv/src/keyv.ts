@@ -1,6 +1,6 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
 
-import { warnOfUnknown } from "@reefkv/client/internal"
+import { checkOptions, checkSet, isOfCallback } from "@reefkv/client/internal"
 import { errorIn, msMax } from "@reefkv/database/internal"
 import { collection, type Database, type PutOptions, unchecked } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
@@ -39,8 +39,10 @@ export interface KeyvStore {
  * `a::b`. If several Keyv 5 namespaces share one adapter, `clear` rejects, because it cannot know which namespace is
  * meant.
  */
-export const keyvStore = (db: Database, options: KeyvStoreOptions = {}): KeyvStore => {
-  warnOfUnknown("keyvStore", options, ["collection"])
+export const keyvStore = (db: Database, given: KeyvStoreOptions = {}): KeyvStore => {
+  const options = isOfCallback("keyvStore", 1, [given]) ? {} : given
+  checkOptions("keyvStore", options, ["collection"])
+  checkSet("keyvStore", options, { collection: 'leave it out to use the collection "keyv"' })
   const { collection: name = "keyv" } = options
   const entries = collection(name, { key: [String], value: unchecked<unknown>() })
   const table = db.in(entries)

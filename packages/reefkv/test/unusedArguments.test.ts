@@ -1,9 +1,11 @@
-/** Every argument is used, refused with its cause, or reported in a warning. */
-import { afterAll, beforeEach, expect, setDefaultTimeout, spyOn, test } from "bun:test"
-import { mkdtempSync, rmSync } from "node:fs"
+/** Every argument is used, or refused with its cause. surplusArguments.test.ts tries each method. */
+import { afterAll, expect, setDefaultTimeout, test } from "bun:test"
+import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/client"
+import { layerClient, open as openBytes } from "@reefkv/client"
+import { layerEmbedded } from "@reefkv/embedded/internal"
+import { Effect } from "effect"
 import { checkBackup } from "../src/backup/checkBackup.ts"
 import { nodeFlags } from "../src/cluster/nodeFlags.ts"
 import { collection, connect, open, queue, unchecked } from "../src/index.ts"
@@ -19,10 +21,7 @@ const mails = queue("mails", { value: unchecked() })
 const [table, jobs, { raw }] = [db.in(users), db.in(mails), db]
 const [ada, eve] = [{ name: "ada" }, { name: "eve" }]
 await table.put([1], ada)
-const warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
-beforeEach(() => void warnings.mockClear())
 afterAll(async () => {
-  warnings.mockRestore()
   await db.close()
   rmSync(root, { recursive: true })
 })
@@ -31,8 +30,10 @@ const odd = { odd: 1 }
 const nothing = () => {}
 const closed = async (opening) => (await opening).close()
 const node = (settings, ...rest) => nodeFlags(root, { host: "127.0.0.1", peers: "127.0.0.1", settings }, ...rest)
-/** The endpoints are invalid, so the call ends after the check of its options. */
-const connectWith = (options) => expect(connect(1, options)).rejects.toThrow("endpoints")
+/** The endpoints are invalid, so no call gets as far as the network. */
+const connectWith = (options) => connect(1, options)
+const mount = (options) => driver({ collection: "items", ...options })
+const bucket = (s3) => checkBackup({ to: "s3://bucket/a", s3 })
 const rows = (cause, ...calls) => calls.map((call) => [String(call).replace(/\s+/g, " "), cause, call])
 
 test.each([
@@ -95,41 +96,19 @@ test.each([
     () => db.backup(join(root, "e"), { key: "" }),
     () => db.backup(root, { since: "" })
   ),
-  ...rows("keepId needs an id", () => jobs.send(1, { keepId: "1h" }))
-])("refused: %s", async (_, cause, call) => {
-  await expect(Promise.try(call)).rejects.toThrow(cause)
-  expect([await table.get(1), await raw.snapshot().get("k")]).toEqual([ada, undefined])
-})
-
-// This comes before the warnings, because each of them is printed only once.
-test("methods work as callbacks, without a warning", async () => {
-  expect(await Promise.all([[[1]]].map(table.getMany))).toEqual([[ada]])
-  expect(await Promise.all(Array.from([["c"]], db.total))).toEqual([0n])
-  expect(await Promise.all(["id"].map(jobs.cancel))).toEqual([false])
-  expect(await Promise.all(["k"].map(raw.snapshot().get))).toEqual([undefined])
-  await Promise.all([users].map(db.indexed))
-  await raw.transaction((txn) => new Map([["v", "m"]]).forEach(txn.put))
-  await table.update([1], () => ada, { ttl: undefined })
-  await Promise.all([":memory:"].map(open).map(closed))
-  await (await open()).close("SIGTERM", 15)
-  expect(warnings.mock.calls).toEqual([])
-})
-
-test.each([
+  ...rows("keepId needs an id", () => jobs.send(1, { keepId: "1h" })),
   ...rows(
-    "argument 1 is not used",
-    () => jobs.counts(odd),
+    "argument 1 would be ignored",
+    () => jobs.pause({ group: "a" }),
     () => jobs.dead({ limit: 1 }),
     () => jobs.repeating("name"),
     () => table.list().toArray(10),
     () => table.list().count(nothing),
     () => raw.scan().toArray(10),
-    () => unchecked(unchecked()),
-    () => jobs.consume(nothing).stop({ timeout: 5 }),
-    async () => (await open()).close(odd)
+    () => unchecked(unchecked())
   ),
   ...rows(
-    "argument 2 is not used",
+    "argument 2 would be ignored",
     () => db.in(users, odd),
     () => db.total(["c"], odd),
     () => db.transaction((tx) => void tx.in(users, odd)),
@@ -144,6 +123,8 @@ test.each([
     () => table.clear({ from: [5] }, odd),
     () => jobs.resend("id", { delay: "1s" }),
     () => raw.scan({}, 10),
+    () => table.list({}, 10),
+    () => table.clear({}, 10),
     () => table.watch({}, odd),
     () => raw.transaction((txn) => txn.delete("a", "b")),
     () => raw.snapshot().get("k", odd),
@@ -151,7 +132,7 @@ test.each([
     () => closed(openBytes({}, odd))
   ),
   ...rows(
-    "argument 3 is not used",
+    "argument 3 would be ignored",
     () => raw.putMany([["r", "v", 60]]),
     () => table.update([1], () => ada, odd),
     () => table.patch([1], {}, odd),
@@ -161,7 +142,7 @@ test.each([
     () => collection("c", { key: [Number], value: unchecked() }, { unique: ["name"] }),
     () => queue("q", { value: unchecked() }, { attempts: 3 }),
     () => closed(open(":memory:", {}, odd)),
-    () => expect(connect(1, {}, odd)).rejects.toThrow("endpoints"),
+    () => connect(1, {}, odd),
     () => db.checkIndexes(users, {}, odd),
     () => db.dropReference(users, "team", odd),
     () => table.putMany([], {}, odd),
@@ -171,46 +152,99 @@ test.each([
     () => raw.transaction(nothing, {}, odd)
   ),
   ...rows(
-    "argument 4 is not used",
+    "argument 4 would be ignored",
     () => raw.put("r", "v", {}, odd),
     () => table.insert([3], eve, {}, odd),
     () => table.upsert([1], () => ada, {}, odd),
     () => db.transaction((tx) => tx.add(["t"], 1n, {}, odd))
   ),
   ...rows(
-    "odd is not used",
+    "unknown option odd",
     () => keyvStore(db, odd),
     () => connectWith({ tracing: odd })
   ),
-  ...rows("a number in place of the options", () => closed(open(":memory:", 60))),
-  ...rows("apiVersion is not used", () => connectWith({ apiVersion: "v2" })),
+  ...rows(
+    "the options must be an object",
+    () => closed(open(":memory:", 60)),
+    () => keyvStore(db, 60)
+  ),
+  ...rows("apiVersion must be", () => connectWith({ apiVersion: "v2" })),
   ...rows(
     "must be a boolean",
     () => table.list({ reverse: "false" }),
     () => raw.put("r", "v", { atomic: "false" })
   ),
   ...rows("must be a function", () => closed(open({ onEvent: console }))),
-  ...rows("atomic is not used", () => raw.deleteRange({ prefix: "x" }, { atomic: true })),
+  ...rows("Remove atomic", () => raw.deleteRange({ prefix: "x" }, { atomic: true })),
   ...rows(
-    "not encrypted",
+    'write key: "none"',
     () => db.backup(join(root, "b"), { key: undefined }),
-    () => checkBackup({ to: root, key: undefined })
+    () => db.restore(root, { key: undefined }),
+    () => open({ backup: { to: root, key: undefined } })
   ),
-  ...rows("s3 is not used", () => checkBackup({ to: root, s3: { region: "r" } })),
-  ...rows("goes to Amazon", () => checkBackup({ to: "s3://bucket/a", s3: { endpoint: "" } })),
+  ...rows(
+    "would go to a folder",
+    () => db.backup(join(root, "b"), { s3: { region: "r" } }),
+    () => checkBackup({ to: root, s3: { region: "r" } })
+  ),
+  ...rows(
+    /s3: \w+ is (empty|undefined)\. Give it a value, or/,
+    () => bucket({ endpoint: "" }),
+    () => bucket({ endpoint: undefined }),
+    () => bucket({ accessKeyId: undefined, secretAccessKey: undefined }),
+    () => bucket({ accessKeyId: "id", secretAccessKey: "" }),
+    () => bucket({ kmsKeyId: undefined })
+  ),
   ...rows(
     "in memory",
-    () => driver({ endpoints: undefined }).dispose(),
-    () => closed(openBytes({ directory: undefined }))
+    () => mount({ endpoints: undefined }),
+    () => mount({ endpoints: "" }),
+    () => mount({ database: undefined }),
+    () => closed(openBytes(undefined)),
+    () => closed(openBytes({ directory: undefined })),
+    () => Effect.runPromise(Effect.provide(Effect.void, layerEmbedded({ directory: undefined })))
   ),
-  ...rows("without endpoints", () => driver({ connect: {} }).dispose()),
+  ...rows(
+    /connect: (token|keyspace) is (empty|undefined)\. Give it a value, or leave it out/,
+    () => connectWith({ token: undefined }),
+    () => connectWith({ token: "" }),
+    () => connectWith({ keyspace: undefined }),
+    () => mount({ endpoints: 1, connect: { token: undefined } }).getInstance(),
+    () => Effect.runPromise(Effect.provide(Effect.void, layerClient({ endpoints: 1, token: undefined })))
+  ),
+  ...rows("collection is undefined", () => keyvStore(db, { collection: undefined })),
+  ...rows("connect needs endpoints", () => mount({ connect: {} })),
   ...rows("every token", () => closed(serveKvConnect(db, { port: 0, token: undefined }))),
   ...rows(
-    "not used beside",
+    "conflicts with",
     () => node({ "schedule.gc-life-time": "1h" }, 5),
-    () => node({ "backup.keep": "1d" }, undefined, checkBackup({ to: root }))
+    () => node({ "backup.keep": "1d" }, undefined, checkBackup({ to: root })),
+    () => node({ "backup.key-file": "key" }, undefined, checkBackup({ to: root, key: "none" }))
   )
-])("warned of: %s", async (_, cause, call) => {
-  await call()
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining(cause)]])
+])("refused: %s", async (_, cause, call) => {
+  await expect(Promise.try(call)).rejects.toThrow(cause)
+  expect([await table.list().values(), await raw.snapshot().get("k")]).toEqual([[ada], undefined])
+  expect([await raw.scan().toArray(), readdirSync(root)]).toEqual([[], []])
+})
+
+test("methods work as callbacks", async () => {
+  expect(await Promise.all([1, [1], 2].map(table.get))).toEqual([ada, ada, undefined])
+  expect(await Promise.all([[[1]]].map(table.getMany))).toEqual([[ada]])
+  expect(await Promise.all(Array.from([["c"]], db.total))).toEqual([0n])
+  expect(await Promise.all(["id"].map(jobs.cancel))).toEqual([false])
+  expect(await Promise.all(["k"].map(raw.snapshot().get))).toEqual([undefined])
+  await Promise.all([users].map(db.indexed))
+  await raw.transaction((txn) => new Map([["v", "m"]]).forEach(txn.put))
+  await table.update([1], () => ada, { ttl: undefined })
+  await Promise.all([":memory:"].map(open).map(closed))
+  await Promise.all(Array.from([":memory:"], open).map(closed))
+  expect(await [db].map(keyvStore)[0].has("k")).toBe(false)
+})
+
+test("an option without a value is accepted where it chooses nothing", async () => {
+  await closed(open({ backup: undefined, engine: undefined, memory: undefined }))
+  expect(checkBackup({ to: root, s3: { endpoint: undefined } }).location).toBe(root)
+  expect(bucket({ region: undefined, sessionToken: undefined }).location).toBe("s3://bucket/a")
+  // Nitro passes on the name of the module.
+  expect(await mount({ database: db, directory: undefined, driver: "reefkv/unstorage" }).getInstance()).toBe(db)
 })

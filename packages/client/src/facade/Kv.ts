@@ -18,7 +18,6 @@ import { runTransaction, snapshotOf } from "./KvTransaction.ts"
 import { checkOfCaller } from "./localProcess.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { scanOf } from "./Scan.ts"
-import { warnOfArgument } from "./unusedArguments.ts"
 import { watchOf } from "./Watch.ts"
 
 /** A byte store with its clients, for programs that use Effect. */
@@ -110,7 +109,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
         if (value === undefined) throw invalidArgument(`deleteRange: ${bound} is undefined`)
       }
       check("deleteRange", options, names.write)
-      if (options?.atomic) warnOfArgument("deleteRange", "atomic is not used; only writes of single keys can be atomic")
+      if (options?.atomic) throw invalidArgument("deleteRange: only writes of single keys can be atomic. Remove atomic")
       return run(client.deleteRange(range, options))
     },
     scan: (options) => {

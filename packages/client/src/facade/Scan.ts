@@ -7,7 +7,7 @@ import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { Scan } from "./ByteStore.ts"
 import { hold, run } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
-import { checkSurplus } from "./unusedArguments.ts"
+import { checkSurplus } from "./surplusArguments.ts"
 
 /** `awaited` belongs to the program's transaction that scans. */
 export const scanOf = (stream: Stream.Stream<Entry, KvError>, awaited?: AwaitedCalls): Scan => ({

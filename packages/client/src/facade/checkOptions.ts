@@ -6,7 +6,7 @@
 import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
 import { terminalLine } from "@reefkv/wire"
 import { looksSecret, shown, textOf } from "@reefkv/wire/internal"
-import { isObject, warnOfArgument } from "./unusedArguments.ts"
+import { isObject } from "./surplusArguments.ts"
 
 /** Returns the error for invalid options, or undefined if they are valid. The message begins with `where`. */
 export const wrongOptions = (where: string, options: unknown, known: ReadonlyArray<string>): KvError | undefined => {
@@ -15,8 +15,7 @@ export const wrongOptions = (where: string, options: unknown, known: ReadonlyArr
     return errorIn(where, `the options must be an object with ${known.join(", ")}, got ${given}`)
   }
   const unknown = Object.keys(options).filter((option) => !known.includes(option))
-  warnOfTypes(where, options)
-  if (unknown.length === 0) return undefined
+  if (unknown.length === 0) return wrongType(where, options)
   return errorIn(where, `unknown option ${unknown.join(", ")}; valid options are ${known.join(", ")}`)
 }
 
@@ -28,7 +27,7 @@ export const checkOptions = (where: string, options: unknown, known: ReadonlyArr
 const errorIn = (where: string, problem: string): KvError => invalidArgument(terminalLine(`${where}: ${problem}`))
 
 /**
- * The expected types of the options that are not checked anywhere else. A wrong type gets a warning, because the string
+ * The expected types of the options that are not checked anywhere else. A wrong type is refused, because the string
  * "false" from an environment variable would count as true.
  */
 const types: ReadonlyMap<string, string> = new Map([
@@ -38,11 +37,12 @@ const types: ReadonlyMap<string, string> = new Map([
   )
 ])
 
-const warnOfTypes = (where: string, options: object): void => {
+const wrongType = (where: string, options: object): KvError | undefined => {
   for (const name in options) {
     const type = types.get(name)
     const found = typeof Reflect.get(options, name)
     if (type === undefined || found === type || found === "undefined") continue
-    warnOfArgument(where, `${name} must be a ${type}, got ${found}`)
+    return errorIn(where, `${name} must be a ${type}, got ${found}`)
   }
+  return undefined
 }

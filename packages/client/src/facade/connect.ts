@@ -3,14 +3,13 @@
  * embedded store starts faster.
  */
 
-import { type KvError, OnFailure } from "@reefkv/network-client/internal"
+import { invalidArgument, type KvError, OnFailure } from "@reefkv/network-client/internal"
 import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
 import { Effect } from "effect"
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
 import { withOrderedWrites } from "./orderedWrites.ts"
-import { warnOfArgument, warnOfUnknown } from "./unusedArguments.ts"
 
 export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
 
@@ -29,9 +28,9 @@ export const connectStore = async (
   onFailure?: (work: string, error: KvError) => void
 ): Promise<Kv> => {
   checkOptions("connect", options, optionNames.connect)
-  warnOfUnknown("connect: tracing", options.tracing || undefined, ["ratio", "url"])
+  if (options.tracing) checkOptions("connect: tracing", options.tracing, ["ratio", "url"])
   if (![undefined, "V1", "V2"].includes(options.apiVersion)) {
-    warnOfArgument("connect", 'apiVersion is not used, because it is neither "V1" nor "V2"')
+    throw invalidArgument('connect: apiVersion must be "V1" or "V2". Leave it out to ask the cluster')
   }
   const { makeNetworkClient } = await import("@reefkv/network-client/internal/connect")
   const opening = makeNetworkClient({ ...options, endpoints }, false)

@@ -11,19 +11,18 @@ import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
 import { withOrderedWrites } from "./orderedWrites.ts"
-import { checkSurplus, warnOfArgument } from "./unusedArguments.ts"
+import { checkSurplus } from "./surplusArguments.ts"
 
 /**
  * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, which other
  * processes can open too. Rejects with a KvError if the store cannot be opened.
  */
-export const open: (
-  directoryOrOptions?: string | EmbeddedOptions
-) => Promise<Kv & { readonly embedded: EmbeddedStore }> = async (
-  directoryOrOptions = {},
-  ...surplus: ReadonlyArray<unknown>
-) => {
-  checkSurplus("open", 1, surplus)
+export const open = async (
+  ...args: [directoryOrOptions?: string | EmbeddedOptions]
+): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
+  checkSurplus("open", 1, args.slice(1))
+  // An undefined argument counts as an empty directory, which is refused.
+  const directoryOrOptions = args.length === 0 ? {} : (args[0] ?? "")
   const options = typeof directoryOrOptions === "string" ? { directory: directoryOrOptions } : directoryOrOptions
   return withOrderedWrites(await openStore(options), options.timeoutMs)
 }
@@ -31,12 +30,6 @@ export const open: (
 /** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
 export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames.open)
-  if ("directory" in options && options.directory === undefined && options.engine === undefined) {
-    warnOfArgument(
-      "open",
-      'the directory is undefined, so the data is in memory. If that is meant, give engine: "memory"'
-    )
-  }
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, got ${shownType(options.directory)}`)
   }

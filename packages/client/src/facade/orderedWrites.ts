@@ -17,7 +17,7 @@ import { hold } from "./idle.ts"
 import { countCalls } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { reachabilityProbe } from "./reachabilityProbe.ts"
-import { checkingSurplus, checkSurplus } from "./unusedArguments.ts"
+import { checkingSurplus, checkSurplus } from "./surplusArguments.ts"
 import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
 
 const rawKeys = Symbol("raw keys")

@@ -1,4 +1,4 @@
-/** The internals of an embedded database that `reefkv/testing` and `reefkv/unstorage` need. */
+/** The internals of an embedded database that `reefkv/testing` needs. */
 import type { ByteStore } from "@reefkv/client/facade"
 
 export interface Embedded {
@@ -12,7 +12,7 @@ export interface Embedded {
 }
 
 /**
- * The map is kept on the global object, because a bundler can give an adapter its own copy of this module. Increase the
+ * The map is kept on the global object, because a bundler can give that entry its own copy of this module. Increase the
  * number whenever `Embedded` changes.
  */
 const key = Symbol.for("reefkv/embedded/1")

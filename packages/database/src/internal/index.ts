@@ -1,7 +1,7 @@
 /** The entry point for the packages that create a database on top of a store. These names can change in any release. */
 
 export { type Changes, changesUnder } from "../background/changes.ts"
-export { refuseWhileRestoring } from "../background/isRestoring.ts"
+export { isRestoring, refuseWhileRestoring } from "../background/isRestoring.ts"
 export { afterDeletes } from "../calls/rowsChanged.ts"
 export { packedKey, textsWith } from "../collections/keys/rowKeys.ts"
 export { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"
@@ -15,7 +15,7 @@ export type { CatchUp } from "../database/standby.ts"
 export { codeOf } from "../errors/codeOf.ts"
 export { errorIn } from "../errors/errors.ts"
 export { refuseOldNode, whyNodeIsTooOld } from "../errors/oldNode.ts"
-export { guarded, makeWarn, print } from "../events/events.ts"
+export { guarded, listenerOf, makeWarn, print } from "../events/events.ts"
 export { defaultLease } from "../queues/consume.ts"
 export { loadCronLibrary } from "../queues/cron.ts"
 export type { Messages } from "../queues/queue.ts"

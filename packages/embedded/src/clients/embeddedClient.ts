@@ -11,7 +11,8 @@ import {
   planOfOption,
   type RawClient,
   settingsOf,
-  type TxnClient
+  type TxnClient,
+  unsetOption
 } from "@reefkv/network-client/internal"
 import { shown } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
@@ -119,6 +120,8 @@ const openClient = Effect.fnUntraced(function* (
     return yield* invalidArgument(`historyMs must be a non-negative integer, got ${shown(historyMs)}`)
   }
   yield* checkMustExist(options.mustExist, directory)
+  const unset = unsetOption("open", options, { directory: "leave it out to keep the data in memory" })
+  if (unset !== undefined && options.engine !== "memory") return yield* unset
   const { timeoutMs } = yield* settingsOf(options)
   const engine = yield* loadEngine(options.engine ?? (directory === undefined ? "memory" : "sqlite"))
   const onStoreWarning = guardedListener("onStoreWarning", options.onStoreWarning)

@@ -8,7 +8,7 @@ import { parseDuration } from "@reefkv/wire/internal"
 import { backupIntervalMs, backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
 import { Result } from "effect"
 import type { BackupOptions } from "./BackupOptions.ts"
-import { warnOfAccess } from "./warnOfAccess.ts"
+import { checkAccess, checkBucket } from "./checkAccess.ts"
 
 const where = "open: backup"
 
@@ -46,7 +46,8 @@ export const checkBackup = (options: BackupOptions, directory: string | undefine
   }
   const location = continuousLocation(to, typeof directory === "string" && directory !== "" ? directory : undefined)
   if (Result.isFailure(location)) throw errorIn(where, location.failure.message)
-  warnOfAccess(where, secrets, [location.success])
+  checkAccess(where, secrets, [location.success])
+  checkBucket(where, secrets, location.success)
   return { location: location.success, intervalMs, isDurable: durable, keepMs, restoreIfEmpty, secrets }
 }
 

@@ -7,8 +7,7 @@
  * state.
  */
 import { createHash } from "node:crypto"
-import { warnOfArgument } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn, print } from "@reefkv/database/internal"
 import { KvError, type OnEvent } from "@reefkv/database/internal/api"
 import { loadClaimNode, type NodeClaim, type NodeRecord, readRecord } from "./claimNode.ts"
 import type { NodeStart } from "./messages.ts"
@@ -113,9 +112,9 @@ export class SharedNode {
     }
     this.ownerWaitsFor = record.waitsFor
     if (record.endpoints === undefined) return record
-    if (record.flags !== flags) {
-      const problem = `another process runs the node in ${this.directory} with other options, which apply until it ends`
-      warnOfArgument("open", problem)
+    // Only warn, because a deploy that changes the options starts the new process before it stops the old one.
+    if (record.flags !== flags && !this.hasServedAsGuest) {
+      print(`open: another process runs the node in ${this.directory} with other options, which apply until it ends`)
     }
     this.hasServedAsGuest = true
     this.onServes.resolve(record.endpoints)

@@ -1,6 +1,6 @@
 /** Checks the options of a node inside an application, before anything is opened, and writes them as flags of `reefkv node`. */
 import { resolve } from "node:path"
-import { checkOptions, warnOfArgument, wrongPemText } from "@reefkv/client/internal"
+import { checkOptions, wrongPemText } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
@@ -121,7 +121,8 @@ export const nodeFlags = (
   const listen = addressFlag("node.listen", "listen", cluster.listen, "0.0.0.0")
   const { "backup.key-file": keyFile, ...settings } = settingFlags(cluster)
   const hasKey = backup?.secrets.key !== undefined
-  if (keyFile && hasKey) warnOfArgument(where, "settings: backup.key-file is not used beside the option backup.key")
+  if (keyFile && hasKey)
+    throw invalid("settings: backup.key-file conflicts with the option backup.key. Remove one of them")
   const needsNoKeyFile = keyFile === "" && (hasKey || process.env["REEFKV_BACKUP_KEY"] !== undefined)
   const flags: NodeFlags = {
     "log.level": "warning",
@@ -142,8 +143,9 @@ export const nodeFlags = (
     "node.peers": peers.join(",")
   }
   for (const [name, value] of Object.entries(settings)) {
-    if (flags[name] !== value) warnOfArgument(where, `settings: ${name} is not used beside the option backup`)
-    if (name in historyFlags(historyMs)) warnOfArgument(where, `historyMs is not used beside the setting ${name}`)
+    if (flags[name] !== value) throw invalid(`settings: ${name} conflicts with the option backup. Remove the setting`)
+    if (name in historyFlags(historyMs))
+      throw invalid(`settings: ${name} conflicts with the option historyMs. Remove one of them`)
   }
   return flags
 }

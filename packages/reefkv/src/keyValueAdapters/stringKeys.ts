@@ -18,10 +18,10 @@ export const deletePrefix = <Value>(
   db: Database,
   definition: Collection<[string], Value, Value, never>,
   prefix: string,
-  choose: () => Promise<IsWanted | undefined>
+  choose?: () => Promise<IsWanted | undefined>
 ): Promise<void> => {
   return compoundWriteOf(db)(definition.name, textsWith(packKey([prefix])), async (transaction) => {
-    const isWanted = await choose()
+    const isWanted = await choose?.()
     const where = isWanted && ((_: Value, [key]: [string]) => isWanted(key))
     return deleteRows(transaction, definition, db.in(definition).list({ startsWith: prefix, where }))
   })

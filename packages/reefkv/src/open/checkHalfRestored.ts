@@ -1,6 +1,6 @@
 /**
  * Detects a directory whose restore was interrupted, so that it is not mistaken for a complete database. If a user
- * began that restore, the directory opens with a warning, so that `db.restore` can continue. If `restoreIfEmpty` began
+ * began that restore, the directory opens only so that `db.restore` can continue. If `restoreIfEmpty` began
  * it, no user knows about it, so `open` refuses the directory.
  */
 
@@ -24,13 +24,13 @@ interface Mark {
   readonly isAutomatic?: unknown
 }
 
-/** Warns or rejects if a restore is unfinished. Closes the store before it rejects. */
+/** Describes the unfinished restore, if there is one. Closes the store before it rejects. */
 export const checkHalfRestored = async (
   store: { readonly embedded: EmbeddedStore; close(): Promise<void> },
   onEvent: OnEvent
-): Promise<void> => {
+): Promise<string | undefined> => {
   const read = store.embedded.parts.at(-1)?.pd.updateBackupState
-  if (read === undefined) return
+  if (read === undefined) return undefined
   const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [markName] })
   const reading = Effect.clockWith((clock) => read(request, Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs))
   // Retry, because the owner of a shared directory may be exiting, and another process then takes over. If the read
@@ -40,13 +40,13 @@ export const checkHalfRestored = async (
     return []
   })
   const mark = records.find(({ name }) => name === markName)
-  if (mark === undefined) return
+  if (mark === undefined) return undefined
   const { from, isAutomatic } = JSON.parse(mark.text) as Mark
-  const problem = `the database is incomplete: its restore from ${from} is not finished`
+  const problem = `its restore from ${from} is not finished`
   if (isAutomatic === true) {
     await store.close()
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
-    throw errorIn("open", `${problem}. ${advice}`, "refused")
+    throw errorIn("open", `the database is incomplete: ${problem}. ${advice}`, "refused")
   }
-  onEvent({ type: "half-restored", message: `${problem}. Run that restore again, or use a new directory` })
+  return problem
 }

@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test"
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { awaitCondition } from "@reefkv/process/testing"
 import { collection, open, queue, unchecked } from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
 
@@ -91,28 +92,49 @@ test("what cannot be done is a KvError with the cause, and changes nothing", asy
   expect(await other.in(users).count()).toBe(0)
 })
 
-test("a directory warns of an unfinished restore at each open, and refuses other backups until it is finished", async () => {
+test("a half-restored directory refuses all calls but its restore", async () => {
   await using db = await open()
   await db.in(users).put([1], { email: "ada@x.org" })
   const [backup, other, directory] = [newFolder(), newFolder(), newFolder()]
   await db.backup(backup)
   await db.backup(other)
-  const events = []
-  const openTarget = () => open(directory, { onEvent: (event) => events.push(event) })
+  const openTarget = () => open(directory)
   const cut = await openTarget()
   const onProgress = ({ done, step }) => void (step === "base" && done > 1 && cut.close())
   await expect(cut.restore(backup, { onProgress })).rejects.toMatchObject({ reason: "closed" })
   await cut.close()
-  expect(events).toEqual([])
-  {
-    await using half = await openTarget()
-    expect(events.splice(0)).toEqual([{ type: "half-restored", message: expect.stringContaining(backup) }])
-    await expect(half.backup(newFolder())).rejects.toThrow("is not finished")
-    await expect(half.restore(other)).rejects.toThrow(`its restore from ${backup} is not finished`)
-    await half.restore(backup)
+  await using half = await openTarget()
+  await using beside = await openTarget()
+  for (const call of [
+    () => half.in(users).get(1),
+    () => half.in(users).count(),
+    () => half.in(users).put([2], { email: "eve@x.org" }),
+    () => half.transaction((tx) => tx.in(users).get(1)),
+    () => half.snapshot(),
+    () => half.add(["visits"], 1n),
+    () => half.total(["visits"]),
+    () => half.lock(["job"], { ttl: "5s" }, () => {}),
+    () => half.deleteExpired(users),
+    () => half.raw.get("k"),
+    () => half.raw.put("k", "v"),
+    () => half.raw.scan().toArray(),
+    () => half.backup(newFolder()),
+    () => half.restore(other)
+  ]) {
+    await expect(Promise.try(call)).rejects.toMatchObject({
+      reason: "refused",
+      message: expect.stringContaining(`its restore from ${backup} is not finished`)
+    })
   }
-  await using whole = await openTarget()
-  expect([events, await whole.in(users).count()]).toEqual([[], 1])
+  await half.restore(backup)
+  expect([await half.in(users).count(), await half.raw.get("k")]).toEqual([1, undefined])
+  // A database that has not run the restore itself notices its end.
+  await awaitCondition("the end of the restore", () =>
+    beside
+      .in(users)
+      .count()
+      .catch(() => undefined)
+  )
 })
 
 test("timestamps after a restore are above those of a backup whose clock was ahead", async () => {

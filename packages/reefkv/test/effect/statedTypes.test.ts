@@ -3,16 +3,14 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Schema as S4 } from "effect"
 import { Either as Either3, Schema as S3 } from "effect3"
 import { Effect as Effect41, Schema as S41 } from "effect41"
-import { collection, type Database, type DatabaseEvent, unchecked } from "../../src/index.ts"
+import { collection, type Database, unchecked } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 let world: VirtualStore
 let db: Database
-let events: Array<DatabaseEvent>
 beforeEach(async () => {
   world = await virtualStore()
-  events = []
-  db = world.process({ onEvent: (event) => void events.push(event) })
+  db = world.process()
 })
 afterEach(() => world.close())
 
@@ -71,14 +69,13 @@ describe.each([
     expect(await brokenFields(standard(S.Struct({ lines, plan: defaulted })), results)).toEqual([null, "lines.0.at"])
   })
 
-  test("a text as the bound of a date index is reported, also in a class", async () => {
+  test("a text as the bound of a date index is refused, also in a class", async () => {
     class Sale extends S.Class("Sale")({ at: DateField }) {}
     for (const [name, schema] of Object.entries({ struct: S.Struct({ at: DateField }), class: Sale })) {
       const sales = db.in(collection(name, { key: [Number], value: standard(schema), index: ["at"] }))
-      for (const from of [date, 0, date.toISOString()]) await sales.listBy("at", { from }).count()
+      for (const from of [date, 0]) expect(await sales.listBy("at", { from }).count()).toBe(0)
+      expect(() => sales.listBy("at", { from: date.toISOString() })).toThrow("the schema gives at the type date")
     }
-    const reported = events.filter(({ type }) => type === "search-type-mismatch")
-    expect(reported.map((event) => event.collection)).toEqual(["struct", "class"])
   })
 })
 

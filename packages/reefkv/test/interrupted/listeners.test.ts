@@ -36,10 +36,16 @@ test.each([rejecting, throwing])("the error of onEvent is a warning: %p", async 
   )
 })
 
-test("an event of open fails it only if the listener throws at once", async () => {
-  await using _ = await open({ directory: undefined, onEvent: rejecting })
-  expect(await warnings()).toEqual(["reefkv: onEvent threw for the event location: Error: down"])
-  expect(await open({ directory: undefined, onEvent: throwing }).catch(String)).toBe("Error: down")
+test("an event of a call fails it only if the listener throws at once", async () => {
+  await using world = await virtualStore()
+  await world
+    .process()
+    .in(collection("rows", { key: [Number], value: unchecked() }))
+    .put([1], { user: 1 })
+  const search = (onEvent) => world.process({ onEvent }).in(rows).by("user", 1).count()
+  expect(await search(rejecting)).toBe(1)
+  expect(await warnings()).toEqual(["reefkv: onEvent threw for the event index-unused: Error: down"])
+  expect(await search(throwing).catch(String)).toBe("Error: down")
 })
 
 test.each([rejecting, throwing])("the error of a listener of the client is a warning: %p", async (onClockWarning) => {

@@ -99,8 +99,9 @@ export class FindDraw {
         ignoreCase: fields.some((field) => textFields.includes(field)) && rng.chance(0.25)
       }
       const folded = fields.filter((field) => folds?.chance(textFields.includes(field) ? 0.7 : 0.2))
+      const ignoreCaseIn = folded.length === 0 && index.ignoreCase && fields.length > 1 ? fields : folded
       all[isUnique ? "unique" : "index"].push(
-        folded.length === 0 ? index : { ...index, ignoreCase: false, ignoreCaseIn: folded }
+        ignoreCaseIn.length === 0 ? index : { ...index, ignoreCase: false, ignoreCaseIn }
       )
     }
     return all

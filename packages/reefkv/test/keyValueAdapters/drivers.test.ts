@@ -1,11 +1,11 @@
 /** The drivers for keyv and unstorage, through these libraries. `runtimes/keyv.vitest.mjs` runs the test suite of keyv. */
-import { describe, expect, spyOn, test } from "bun:test"
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs"
+import { describe, expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { join, relative } from "node:path"
+import { join } from "node:path"
 import { Keyv } from "keyv"
 import { createStorage } from "unstorage"
-import { open } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../src/index.ts"
 import { type KeyvStore, keyvStore } from "../../src/keyv.ts"
 import driver from "../../src/unstorage.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -38,7 +38,7 @@ describe("keyv 6", () => {
 
 describe("unstorage", () => {
   test("items, raw items and keys below a base", async () => {
-    const storage = createStorage({ driver: driver() })
+    const storage = createStorage({ driver: driver({ collection: "items" }) })
     await storage.setItem("users:1", { name: "Ada" })
     await storage.setItems([{ key: "users:2", value: "text" }])
     await storage.setItem("zero", 0)
@@ -63,7 +63,7 @@ describe("unstorage", () => {
 
   test("a raw item with the value null exists", async () => {
     await using db = await open()
-    const storage = createStorage({ driver: driver({ database: db }) })
+    const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
     await storage.setItemRaw("nothing", null)
     expect(await storage.hasItem("nothing")).toBe(true)
   })
@@ -71,7 +71,7 @@ describe("unstorage", () => {
   test("more items than one transaction deletes", async () => {
     await using db = await open()
     // unstorage 1.17 itself clears only whole drivers, also if the program names a base.
-    const items = driver({ database: db })
+    const items = driver({ database: db, collection: "items" })
     await items.setItems(Array.from({ length: 300 }, (_, i) => ({ key: `n:${i}`, value: "" })))
     await items.setItem("m", "stays")
     await items.clear("n:")
@@ -81,10 +81,10 @@ describe("unstorage", () => {
   test("the driver closes what it has opened, and opens it again", async () => {
     const directory = mkdtempSync(join(tmpdir(), "reefkv-driver-"))
     try {
-      const first = createStorage({ driver: driver({ directory }) })
+      const first = createStorage({ driver: driver({ directory, collection: "items" }) })
       await first.setItem("kept", "yes")
       await first.dispose()
-      const second = createStorage({ driver: driver({ directory }) })
+      const second = createStorage({ driver: driver({ directory, collection: "items" }) })
       expect(await second.getItem("kept")).toBe("yes")
       await second.dispose()
     } finally {
@@ -96,18 +96,18 @@ describe("unstorage", () => {
     expect(() => driver({ dir: "app.db" } as object)).toThrow("unknown option dir")
     expect(() => driver("app.db" as never)).toThrow("the options must be an object")
     // Nitro passes on the name of the driver.
-    expect(driver({ driver: "reefkv/unstorage" } as object).name).toBe("reefkv")
+    expect(driver({ driver: "reefkv/unstorage", collection: "items" } as object).name).toBe("reefkv")
   })
 
   test("two places for the data are refused", () =>
-    expect(() => driver({ directory: "a", endpoints: "b" })).toThrow("takes only one of"))
+    expect(() => driver({ directory: "a", endpoints: "b", collection: "items" })).toThrow("takes only one of"))
 })
 
 test("items expire after their TTL", async () => {
   await using world = await virtualStore()
   const db = world.process()
   const cache = new Keyv({ store: keyvStore(db) })
-  const storage = createStorage({ driver: driver({ database: db, ttl: 600 }) })
+  const storage = createStorage({ driver: driver({ database: db, collection: "items", ttl: 600 }) })
   await cache.set("minute", "kept", 60_000)
   await storage.setItem("minute", "kept", { ttl: 60 })
   await storage.setItem("ten minutes", "kept")
@@ -124,7 +124,7 @@ test("items expire after their TTL", async () => {
 test.each([Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER])("an item with the TTL %d is stored", async (ttl) => {
   await using db = await open()
   const cache = keyvStore(db)
-  const storage = createStorage({ driver: driver({ database: db }) })
+  const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
   await cache.set("forever", "kept", ttl)
   await storage.setItem("forever", "kept", { ttl })
   expect([await cache.get<string>("forever"), await storage.getItem("forever")]).toEqual(["kept", "kept"])
@@ -160,15 +160,18 @@ describe("clearing one cache leaves the others", () => {
   test("two mounts of unstorage need collections of their own", async () => {
     await using database = await open()
     const storage = createStorage()
-    for (const base of ["pages", "sessions"]) storage.mount(base, driver({ database }))
-    storage.mount("own", driver({ database, collection: "own" }))
-    for (const key of ["sessions:k", "own:k"]) await storage.setItem(key, "kept")
-    await expect(storage.clear("pages")).rejects.toThrow("Give each one the option collection")
-    await storage.clear("own")
-    expect([await storage.getItem("sessions:k"), await storage.getItem("own:k")]).toEqual(["kept", null])
-    await storage.unmount("pages")
-    await storage.clear("sessions")
-    expect(await storage.getKeys()).toEqual([])
+    for (const options of [
+      undefined,
+      { database },
+      { database, collection: undefined },
+      { database, collection: "" }
+    ]) {
+      expect(() => driver(options)).toThrow('without the option are in the collection "unstorage"')
+    }
+    for (const base of ["pages", "sessions"]) storage.mount(base, driver({ database, collection: base }))
+    for (const base of ["pages", "sessions"]) await storage.setItem(`${base}:k`, base)
+    await storage.clear("pages")
+    expect([await storage.getItem("sessions:k"), await storage.getItem("pages:k")]).toEqual(["sessions", null])
   })
 })
 
@@ -178,37 +181,13 @@ describe("mounts of one directory", () => {
     return { root, directory: join(root, "app.db"), [Symbol.dispose]: () => rmSync(root, { recursive: true }) }
   }
 
-  test("clear is refused for each spelling of the path, and for a database that has it open", async () => {
-    using place = inDirectory()
-    const { directory, root } = place
-    symlinkSync(directory, join(root, "link"))
-    await using database = await open(directory)
-    for (const other of [
-      { directory },
-      { directory: join(root, "link") },
-      { directory: relative(".", directory) },
-      { database }
-    ]) {
-      const storage = createStorage().mount("data", driver({ directory })).mount("cache", driver(other))
-      await expect(storage.clear("cache")).rejects.toThrow("Give each one the option collection")
-      await storage.dispose()
-    }
-  })
-
-  test("a later program with only one of the mounts clears nothing, and a name finds the stored items", async () => {
+  test('the name "unstorage" finds the items that were stored without a name', async () => {
     using place = inDirectory()
     const { directory } = place
-    const warning = spyOn(process, "emitWarning").mockImplementation(() => {})
-    const server = createStorage().mount("data", driver({ directory })).mount("cache", driver({ directory }))
-    await server.setItem("data:order", "paid")
-    expect(warning.mock.calls).toEqual([[expect.stringContaining("several unstorage drivers have the same items")]])
-    warning.mockRestore()
-    await server.dispose()
-
-    const script = createStorage().mount("cache", driver({ directory }))
-    await expect(script.clear("cache")).rejects.toThrow("Give each one the option collection")
-    await script.dispose()
-
+    {
+      await using db = await open(directory)
+      await db.in(collection("unstorage", { key: [String], value: unchecked() })).put(["order"], "paid")
+    }
     const named = createStorage()
       .mount("data", driver({ directory, collection: "unstorage" }))
       .mount("cache", driver({ directory, collection: "cache" }))
@@ -235,7 +214,7 @@ describe("mounts of one directory", () => {
 test("the drivers return text and bytes as they were", async () => {
   await using db = await open()
   const text = `\ufeff${"name;price\n".repeat(10)}`
-  const storage = createStorage({ driver: driver({ database: db }) })
+  const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
   await storage.setItem("text", text)
   await storage.setItemRaw("bytes", Buffer.from(text))
   await keyvStore(db).set("text", text)

@@ -1,9 +1,11 @@
-/** Where `open` keeps the data, and when it says so. */
+/** Where `open` keeps the data, and when it refuses to guess. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { type Database, open } from "../../src/index.ts"
+import { z } from "zod"
+import { collection, type Database, open, unchecked } from "../../src/index.ts"
+import { databaseForEachTest } from "../../src/testing.ts"
 import driver from "../../src/unstorage.ts"
 
 const home = process.cwd()
@@ -23,28 +25,45 @@ afterEach(() => {
 })
 
 const unset = undefined as unknown as string
-const calls: Array<[string, boolean, () => Promise<Database>]> = [
-  ["open()", false, () => open()],
-  ['open(":memory:")', false, () => open(":memory:")],
-  ["a driver without a directory", false, () => driver().getInstance()],
-  ["open(undefined)", true, () => open(unset)],
-  ["open({ directory: undefined })", true, () => open({ directory: unset })],
-  ["a driver with an undefined directory", true, () => driver({ directory: unset }).getInstance()]
-]
-test.each(calls)("%s is in memory; warns: %p", async (_, warns, call) => {
+const refusal = (text: string) => ({ reason: "invalid-argument", message: expect.stringContaining(text) })
+
+test.each<[string, () => Promise<Database>]>([
+  ["open()", () => open()],
+  ["open({})", () => open({})],
+  ['open(":memory:")', () => open(":memory:")],
+  ["the engine memory with an undefined directory", () => open(unset, { engine: "memory" })],
+  ["a driver without a directory", () => driver({ collection: "items" }).getInstance()]
+])("%s is in memory", async (_, call) => {
   await using db = await call()
   expect(await db.add(["visits"], 1n)).toBe(1n)
-  expect(readdirSync(folder)).toEqual([])
-  expect(warnings).toEqual(
-    warns ? [expect.stringContaining("the directory is undefined, so the data is in memory")] : []
-  )
+  expect([readdirSync(folder), warnings]).toEqual([[], []])
 })
 
-test('a database in a directory named ":memory:" is opened, with a warning', async () => {
+test.each([undefined, ""])("the directory %p is refused", async (directory) => {
+  for (const args of [[directory], [directory, {}], [{ directory }], [directory, { backup: { to: "archive" } }]]) {
+    await expect(open(...args)).rejects.toMatchObject(refusal('or write ":memory:"'))
+  }
+  expect(() => driver({ collection: "items", directory })).toThrow(expect.objectContaining(refusal("directory is")))
+  const hooks = []
+  databaseForEachTest({ beforeEach: (hook) => hooks.push(hook), afterEach: () => {} }, { directory })
+  await expect(hooks[0]()).rejects.toMatchObject(refusal("directory is"))
+  expect(readdirSync(folder)).toEqual([])
+})
+
+test('a database in a directory named ":memory:" opens only by its path', async () => {
   await using first = await open("./:memory:")
   await first.add(["visits"], 1n)
   await first.close()
-  await using db = await open(":memory:")
+  await expect(open(":memory:")).rejects.toMatchObject(refusal('Open it as "./:memory:"'))
+  await using db = await open("./:memory:")
   expect(await db.total(["visits"])).toBe(1n)
-  expect(warnings).toEqual([expect.stringContaining(":memory: has a database, which is opened")])
+})
+
+test("a listener gets a sign of a wrong result, but does not hide it", async () => {
+  const events: Array<string> = []
+  await using db = await open({ slowMs: 0, onEvent: ({ type }) => void events.push(type) })
+  await db.in(collection("rows", { key: [Number], value: unchecked() })).put([1], {})
+  await db.in(collection("rows", { key: [Number], value: z.object({ price: z.number() }) })).get([1])
+  expect(events).toEqual(expect.arrayContaining(["field-missing", "slow-call"]))
+  expect(warnings).toEqual([expect.stringContaining("price")])
 })

@@ -70,17 +70,24 @@ const checkIndexOptions = (
   if (typeof on !== "string" && !Array.isArray(on)) {
     throw refusal(collection, `an index with options must name its field or fields in "on", got ${shown(on)}`)
   }
-  const wrong = (option: string, problem: string) =>
-    refusal(collection, `${option} of the index on ${shown(on)} ${problem}`)
   const fields: ReadonlyArray<unknown> = [on].flat()
+  const listed = `[${fields.map((field) => shown(field)).join(", ")}]`
+  const wrong = (option: string, problem: string) =>
+    refusal(collection, `${option} of the index on ${Array.isArray(on) ? listed : shown(on)} ${problem}`)
   for (const [option, value] of Object.entries({ ignoreCase, nulls })) {
     if (value === undefined || typeof value === "boolean") continue
     const advice = value === ignoreCase && Array.isArray(value) ? ". For some fields, use ignoreCaseIn" : ""
     throw wrong(option, `must be true or false, got ${shown(value)}${advice}`)
   }
+  if (ignoreCase === true && ignoreCaseIn !== undefined)
+    throw wrong("ignoreCaseIn", "cannot be combined with ignoreCase. Remove ignoreCase")
+  if (ignoreCase === true && fields.length > 1) {
+    throw wrong(
+      "ignoreCase",
+      `would apply to every field, even to an id. Name the fields whose case does not matter, like ignoreCaseIn: [${shown(fields.at(-1))}]. To keep an index that is stored with ignoreCase, write ignoreCaseIn: ${listed}`
+    )
+  }
   if (ignoreCaseIn === undefined) return
-  if (ignoreCase === true)
-    throw wrong("ignoreCaseIn", "cannot be combined with ignoreCase, which applies to all fields")
   if (!Array.isArray(ignoreCaseIn) || ignoreCaseIn.length === 0) {
     const got = Array.isArray(ignoreCaseIn) ? "an empty array" : shown(ignoreCaseIn)
     throw wrong("ignoreCaseIn", `must be an array of fields like [${shown(fields.at(-1))}], got ${got}`)

@@ -8,7 +8,7 @@ import { read, smallReadMax } from "../../store/read.ts"
 import { partsOf, storedKey } from "../../store/storedKey.ts"
 import { cursorOf, rangeAfter, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
 import { pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
-import { withWarning } from "./listOf.ts"
+import { listPrototype } from "./listOf.ts"
 import { PageItems } from "./PageItems.ts"
 
 export interface CounterListOptions {
@@ -113,5 +113,5 @@ export const listCounters = (access: ReadAccess, options: CounterListOptions = {
   }
   const list = checkingSurplus(methods, { keys: 0, page: 0, toArray: 0, values: 0 })
   const iterate = () => new PageItems(first(limit), (row) => row, access.calls?.awaited)
-  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: iterate }, withWarning)
+  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: iterate }, listPrototype)
 }

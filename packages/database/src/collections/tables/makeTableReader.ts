@@ -18,11 +18,11 @@ import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
 import { listOf } from "../lists/listOf.ts"
 import { type Selection, selectionOf } from "../lists/selectRows.ts"
 import { isSorted, sortedQuery } from "../lists/sortedQuery.ts"
+import { checkSearchTypes } from "../queries/checkSearchTypes.ts"
 import type { Query } from "../queries/Query.ts"
 import { queryByAny } from "../queries/queryByAny.ts"
 import { queryByIndex } from "../queries/queryByIndex.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
-import { reportWrongType } from "../queries/reportWrongType.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { joinRows } from "../reports/joinRows.ts"
@@ -71,8 +71,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     const sorted = isSorted(options) ? sortedQuery(shapes, definition, found, given, options) : undefined
     const query = sorted?.query ?? found
     const selection = sorted?.selection ?? given
-    // One event is enough for a call of `byAny`, which has a search for each value.
-    for (const search of query.searches) if (reportWrongType(shapes.onEvent, search)) break
+    for (const search of query.searches) checkSearchTypes(search)
     return Object.assign(listOf<K, O>(access, definition, query, selection), writesOf?.(query, selection, options))
   }
   const getInView = (key: Uint8Array, checking?: Promise<void>) =>
@@ -152,7 +151,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
       checkSurplus("getBy", 2, surplus)
       const search = uniqueSearchOf(definition, fields, value)
-      reportWrongType(shapes.onEvent, search)
+      checkSearchTypes(search)
       return withView(async (view) => {
         const first = await searchOne(shapes, view, search)
         if (first === undefined) return undefined

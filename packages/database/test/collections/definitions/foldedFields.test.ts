@@ -107,13 +107,25 @@ test.each([
   expect(() => define({ index: [{ on, ignoreCaseIn }] })).toThrow(problem)
 })
 
+test("ignoreCase is refused on several fields, and the error has both ways to write the index", () => {
+  for (const kind of ["index", "unique"]) {
+    expect(() => define({ [kind]: [{ on, ignoreCase: true }] })).toThrow(
+      /ignoreCaseIn: \["name"\]\. To keep .* write ignoreCaseIn: \["tenant", "name"\]$/
+    )
+  }
+})
+
+test("an error about a compound index lists its fields", () => {
+  expect(() => define({ index: [{ on, ignoreCaseIn: [] }] })).toThrow('of the index on ["tenant", "name"] must')
+})
+
 test("a list belongs in ignoreCaseIn, and excludes ignoreCase", () => {
   expect(() => define({ index: [{ on, ignoreCase: ["name"] }] })).toThrow("For some fields, use ignoreCaseIn")
   expect(() => define({ index: [{ ...byName, ignoreCase: true }] })).toThrow("cannot be combined with ignoreCase")
 })
 
-test("after a change from true, the old constraint applies until dropIndex", async () => {
-  const older = { unique: [{ on, ignoreCase: true }] }
+test("after a change from all fields, the old constraint applies until dropIndex", async () => {
+  const older = { unique: [{ on, ignoreCaseIn: on }] }
   await putAll([user("A", "Ada"), user("A", "Bob")], older)
   await db.indexed(define(unique))
   await table(older).put([3], user("a", "Cy"))
@@ -127,7 +139,7 @@ test("after a change from true, the old constraint applies until dropIndex", asy
   expect(await db.checkIndexes(define(unique))).toMatchObject({ entries: 4, faults: 0 })
 })
 
-test.each([[["nick"]], [["tenant"]], [true], [false]])(
+test.each([[["nick"]], [["tenant"]], [["tenant", "nick"]], [false]])(
   "a renamed field stays unique beside an index that folds %j",
   async (folded) => {
     const up = ({ nick, tenant }) => ({ tenant, name: nick })

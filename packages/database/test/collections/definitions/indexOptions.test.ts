@@ -47,7 +47,7 @@ describe.each(["before", "after"])("%s the index is filled", (when) => {
     const both = { ignoreCase: true, nulls: true }
     const index = [
       { on: "tags[]", ...both },
-      { on: ["team", "home.city"], ...both }
+      { on: ["team", "home.city"], ignoreCaseIn: ["team", "home.city"], nulls: true }
     ]
     const users = await start({ index }, [
       { tags: ["X", "x", "Y"], team: "A", home: { city: "Oslo" } },

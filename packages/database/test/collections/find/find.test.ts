@@ -83,7 +83,7 @@ test("a row appears once, also if several values of anyOf find it", async () => 
   const tagged = collection("tagged", {
     key: [Number],
     value: z.object({ tags: z.array(z.string()), name: z.string(), n: z.int() }),
-    index: [["tags[]", "n"], { on: ["name", "n"], ignoreCase: true }]
+    index: [["tags[]", "n"], { on: ["name", "n"], ignoreCaseIn: ["name", "n"] }]
   })
   await db.in(tagged).put(1, { tags: ["a", "b"], name: "Ada", n: 0 })
   for (const anyOf of [{ "tags[]": ["a", "b"] }, { name: ["ada", "Ada"] }])

@@ -1,5 +1,6 @@
 /** The options, cursors and writes of lists. The judge compares their answers with SQLite's. */
-import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { inspect } from "node:util"
 import { packKey } from "@reefkv/format"
 import { z } from "zod"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../../../../reefkv/src/index.ts"
@@ -364,8 +365,14 @@ test("a value that is longer than any key finds nothing, and works as a bound", 
   expect([await names.count({ to: [long] }), await names.clear({ from: [long] })]).toEqual([1, 1])
 })
 
-test("JSON.stringify of a list warns that it has no rows", () => {
-  using warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
-  expect(JSON.stringify(db.in(posts).list())).toBe("{}")
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining("toArray()")]])
+test("a list cannot be serialized as JSON, but can be printed", () => {
+  for (const list of [db.in(posts).list(), db.in(posts).find({}), db.counters()]) {
+    for (const serialize of [JSON.stringify, Response.json, () => JSON.stringify({ rows: [list] })]) {
+      expect(() => serialize(list)).toThrow("Await its toArray()")
+    }
+    for (const print of [inspect, Bun.inspect]) expect(print(list)).toContain("toArray")
+    expect(() => expect(list).toBe(1)).toThrow("Expected: 1")
+    // Jest and Vitest print a value with this call.
+    expect(list.toJSON()).toBe("[List]")
+  }
 })

@@ -1,5 +1,5 @@
-/** A search value of a type that the schema rules out sends the event `search-type-mismatch`, and the search still runs. */
-import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+/** A search value of a type that the schema rules out is refused. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
 import { type } from "arktype"
 import { Schema as S } from "effect"
 import * as v from "valibot"
@@ -7,15 +7,12 @@ import { z } from "zod"
 import { z as z3 } from "zod/v3"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { makeWarn, mismatchWarningsMax } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database
-let events: Array<{ collection: string; index: string; field: string; message: string }>
 beforeEach(async () => {
   world = await virtualStore()
-  events = []
-  db = world.process({ onEvent: (event) => void (event.type === "search-type-mismatch" && events.push(event)) })
+  db = world.process()
   await db.in(sales).put([1], sale)
 })
 afterEach(() => world.close())
@@ -37,37 +34,39 @@ const sales = collection("sales", {
 const at = new Date("2026-03-10")
 const text = at.toISOString()
 const sale = { at, code: "a", cents: 100, isPaid: true, shop: { id: 1n }, tags: ["new"], ref: 7 }
-/** The fields that were reported since the last call. */
-const reported = () => events.splice(0).map(({ field }) => field)
-
-test("each kind of value and bound is reported once per call, and the search keeps its result", async () => {
-  const table = db.in(sales)
-  for (const [search, field, count] of [
-    [() => table.by("at", text), "at", 0],
-    [() => table.by("at", new Uint8Array(1)), "at", 0],
-    [() => table.by("cents", "100"), "cents", 0],
-    [() => table.by("cents", 100n), "cents", 0],
-    [() => table.by("isPaid", 1), "isPaid", 0],
-    [() => table.by("shop.id", 1), "shop.id", 0],
-    [() => table.by("tags[]", 1), "tags[]", 0],
-    [() => table.by("ref", true), "ref", 0],
-    [() => table.by("code", at), "code", 0],
-    [() => table.by(["code", "at"], ["a", text]), "at", 0],
-    [() => table.byAny("cents", [100, "1", "2"]), "cents", 1],
-    [() => table.listBy("at", { from: text }), "at", 1],
-    [() => table.listBy("at", { to: text }), "at", 0],
-    [() => table.listBy("at", { from: text, to: text }), "at", 0],
-    [() => table.listBy("at", { startsWith: "2026" }), "at", 0],
-    [() => table.listBy(["code", "at"], { prefix: [1] }), "code", 0],
-    [() => table.listBy(["code", "at"], { prefix: ["a"], startsWith: "2026" }), "at", 0],
-    [() => table.listBy(["code", "at"], { prefix: ["a"], from: ["a", text] }), "at", 1]
-  ]) {
-    expect([String(search), await search().count(), reported()]).toEqual([String(search), count, [field]])
-  }
-  expect([await table.getBy("code", 1), reported()]).toEqual([undefined, ["code"]])
+const refusal = (field: string) => ({
+  reason: "invalid-argument",
+  message: expect.stringContaining(`but the schema gives ${field} the type`)
 })
 
-test("correct types, numbers for dates, null and undefined are not reported", async () => {
+test("each kind of value and bound is refused", async () => {
+  const table = db.in(sales)
+  for (const [search, field] of [
+    [() => table.by("at", text), "at"],
+    [() => table.by("at", new Uint8Array(1)), "at"],
+    [() => table.by("cents", "100"), "cents"],
+    [() => table.by("cents", 100n), "cents"],
+    [() => table.by("isPaid", 1), "isPaid"],
+    [() => table.by("shop.id", 1), "shop.id"],
+    [() => table.by("tags[]", 1), "tags[]"],
+    [() => table.by("ref", true), "ref"],
+    [() => table.by("code", at), "code"],
+    [() => table.by(["code", "at"], ["a", text]), "at"],
+    [() => table.byAny("cents", [100, "1", "2"]), "cents"],
+    [() => table.listBy("at", { from: text }), "at"],
+    [() => table.listBy("at", { to: text }), "at"],
+    [() => table.listBy("at", { from: text, to: text }), "at"],
+    [() => table.listBy("at", { startsWith: "2026" }), "at"],
+    [() => table.listBy(["code", "at"], { prefix: [1] }), "code"],
+    [() => table.listBy(["code", "at"], { prefix: ["a"], startsWith: "2026" }), "at"],
+    [() => table.listBy(["code", "at"], { prefix: ["a"], from: ["a", text] }), "at"]
+  ]) {
+    expect(search, String(search)).toThrow(expect.objectContaining(refusal(field)))
+  }
+  await expect(table.getBy("code", 1)).rejects.toMatchObject(refusal("code"))
+})
+
+test("correct types, numbers for dates, null and undefined are accepted", async () => {
   const table = db.in(sales)
   for (const [list, count] of [
     [table.by("at", at), 1],
@@ -85,74 +84,45 @@ test("correct types, numbers for dates, null and undefined are not reported", as
   ]) {
     expect(await list.count()).toBe(count)
   }
-  expect([await table.getBy("code", "A"), reported()]).toEqual([[[1], sale], []])
+  expect(await table.getBy("code", "A")).toEqual([[1], sale])
 })
 
-test("transactions, snapshots and live queries report too", async () => {
-  const count = (reader) => reader.in(sales).listBy("at", { from: text }).count()
-  expect([await db.transaction(count), reported()]).toEqual([1, ["at"]])
-  expect([await count(db.snapshot()), reported()]).toEqual([1, ["at"]])
-  for await (const result of db.live(count)) {
-    expect([result, reported()]).toEqual([1, ["at"]])
-    break
-  }
+test("transactions, snapshots and live queries refuse it too", async () => {
+  const count = async (reader) => reader.in(sales).listBy("at", { from: text }).count()
+  await expect(db.transaction(count)).rejects.toMatchObject(refusal("at"))
+  await expect(count(db.snapshot())).rejects.toMatchObject(refusal("at"))
+  await expect(Array.fromAsync(db.live(count))).rejects.toMatchObject(refusal("at"))
 })
 
-test("a date is not reported if the schema accepts any object", async () => {
+test("a date is accepted if the schema accepts any object", async () => {
   const value = type({ at: type("string").or({ "zone?": "string" }) })
   const table = db.in(collection("rows", { key: [Number], value, index: ["at"] }))
   await table.put([1], { at })
-  expect([await table.by("at", at).count(), reported()]).toEqual([1, []])
+  expect(await table.by("at", at).count()).toBe(1)
 })
 
-test("the bounds of keys are refused instead", () => {
+test("the bounds of keys are refused too", () => {
   expect(() => db.in(sales).list({ from: ["1"] })).toThrow(expect.objectContaining({ reason: "invalid-key" }))
 })
 
 test.each([
-  ["zod 3", z3.object({ at: z3.date() }), ["at"]],
-  ["zod's coercion", z.object({ at: z.coerce.date() }), ["at"]],
-  ["valibot", v.object({ at: v.optional(v.date()) }), ["at"]],
-  ["arktype", type({ at: "Date" }), ["at"]],
-  ["Effect's conversion", S.toStandardSchemaV1(S.Struct({ at: S.DateFromString })), ["at"]],
-  ["unchecked", unchecked(), []],
-  ["an unknown type", z.object({ at: z.unknown() }), []],
-  ["a transform", z.object({ at: z.date().transform(String) }), []],
-  ["another library", { "~standard": { version: 1, vendor: "other", validate: (value) => ({ value }) } }, []]
-])("the output type decides: %s", async (_, value, fields) => {
+  ["zod 3", z3.object({ at: z3.date() }), true],
+  ["zod's coercion", z.object({ at: z.coerce.date() }), true],
+  ["valibot", v.object({ at: v.optional(v.date()) }), true],
+  ["arktype", type({ at: "Date" }), true],
+  ["Effect's conversion", S.toStandardSchemaV1(S.Struct({ at: S.DateFromString })), true],
+  ["unchecked", unchecked(), false],
+  ["an unknown type", z.object({ at: z.unknown() }), false],
+  ["a transform", z.object({ at: z.date().transform(String) }), false],
+  ["another library", { "~standard": { version: 1, vendor: "other", validate: (value) => ({ value }) } }, false]
+])("the output type decides: %s", async (_, value, isRefused) => {
   const table = db.in(collection("rows", { key: [Number], value, index: ["at"] }))
-  expect([await table.by("at", text).count(), reported()]).toEqual([0, fields])
+  if (isRefused) expect(() => table.by("at", text)).toThrow(expect.objectContaining(refusal("at")))
+  else expect(await table.by("at", text).count()).toBe(0)
 })
 
-test("the event names the index and the types, and not the value", () => {
-  db.in(sales).listBy(["code", "at"], { to: ["a", "secret"] })
-  expect(events).toMatchObject([{ collection: "sales", index: '["code","at"]', field: "at" }])
-  expect(events[0].message).toContain("to has the type string, but the schema gives at the type date")
-  expect(JSON.stringify(events)).not.toContain("secret")
-})
-
-test("a listener that throws does not fail the search", async () => {
-  using printing = spyOn(process, "emitWarning").mockImplementation(() => {})
-  const onEvent = () => {
-    throw new Error("from the listener")
-  }
-  expect(await world.process({ onEvent }).in(sales).by("at", text).count()).toBe(0)
-  expect(printing).toHaveBeenCalledTimes(1)
-})
-
-test("by default each index is printed once, and their number is bounded", () => {
-  using printing = spyOn(process, "emitWarning").mockImplementation(() => {})
-  const table = world.process({ onEvent: makeWarn() }).in(sales)
-  for (const value of [text, true]) table.by("at", value)
-  for (const value of [[1], ["a", text]]) table.by(["code", "at"], value)
-  expect(printing.mock.calls).toEqual([
-    [expect.stringContaining("reefkv: sales: in a search by at,")],
-    [expect.stringContaining('reefkv: sales: in a search by ["code","at"],')]
-  ])
-
-  printing.mockClear()
-  const warn = makeWarn()
-  for (let i = 0; i < mismatchWarningsMax + 9; i++)
-    warn({ type: "search-type-mismatch", collection: `rows${i}`, index: "at", field: "at", message: "" })
-  expect(printing).toHaveBeenCalledTimes(mismatchWarningsMax + 1)
+test("the error names the index and the types, and not the value", () => {
+  expect(() => db.in(sales).listBy(["code", "at"], { to: ["a", "secret"] })).toThrow(
+    /^sales: in a search by \["code","at"\], to has the type string, but the schema gives at the type date\. Convert the value first$/
+  )
 })

@@ -9,4 +9,10 @@ export interface Broken {
   readonly change: string
 }
 
-export const broken: ReadonlyArray<Broken> = []
+export const broken: ReadonlyArray<Broken> = [
+  {
+    suite: "programs",
+    test: "readme.system.test.ts: adapters.md, example 2",
+    change: "`reefkv/unstorage` needs the option"
+  }
+]

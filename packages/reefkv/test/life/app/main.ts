@@ -1,16 +1,22 @@
 /** One process of the application. It runs the calls that Instance.ts sends, and reports every event and warning. */
+import { terminalLine } from "@reefkv/wire"
 import { open } from "../../../src/index.ts"
 import { calls } from "./calls.ts"
 import { definitionsOf } from "./definitions.ts"
 import { lowerThresholds, shrinkBy } from "./thresholds.ts"
 
 lowerThresholds()
-process.on("warning", ({ message }) => process.send({ event: { type: "warning", message } }))
+/** The warnings that only repeat an event, which is judged itself. Some events are printed even with a listener. */
+const repeated = new Set<string>()
+process.on("warning", ({ message }) => repeated.has(message) || process.send({ event: { type: "warning", message } }))
 // A test that was killed must leave no process behind. After `close`, the process has to end by itself.
 process.on("disconnect", () => app === undefined || process.exit(1))
 
 const plain = (error) => ({ reason: error?.reason, message: error?.message ?? String(error), stack: error?.stack })
-const onEvent = (event) => process.send({ event: "error" in event ? { ...event, error: plain(event.error) } : event })
+const onEvent = (event) => {
+  repeated.add(terminalLine(`reefkv: ${event.collection}: ${event.message}`))
+  process.send({ event: "error" in event ? { ...event, error: plain(event.error) } : event })
+}
 
 let app: object | undefined
 const own = {

@@ -42,7 +42,8 @@ const itemsUntil = async (source: AsyncIterable<unknown>, isLast: (item) => bool
 const define = (p: Program, model: Model) => {
   const paths = model.further.map(indexPathOf).filter((path) => path !== null && p.rng.chance(0.6))
   const indexes = ["team", ["team", "name"], ...paths]
-  const withOptions = (on) => (p.rng.chance(0.25) ? { on, ...p.some({ ignoreCase: true, nulls: true }, 0.5) } : on)
+  const folding = (on) => (Array.isArray(on) ? { ignoreCaseIn: on } : { ignoreCase: true })
+  const withOptions = (on) => (p.rng.chance(0.25) ? { on, ...p.some({ ...folding(on), nulls: true }, 0.5) } : on)
   const onWrite = (row, stored) => ({ ...row, revision: (stored?.revision ?? 0) + 1 })
   const options = {
     key: [Number],

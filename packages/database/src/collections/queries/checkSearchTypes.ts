@@ -1,10 +1,10 @@
 /**
- * Reports a search value or bound whose type the schema rules out for its field. An index sorts by type first, so such
- * a search matches all rows or none. The search still runs, because programs may rely on its empty result.
+ * Refuses a search value or bound whose type the schema rules out for its field. An index sorts by type first, so such
+ * a search would match all rows or none.
  */
 import { fieldsOfIndex, plainNameOf, stepsOf } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
-import type { OnEvent } from "../../events/events.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import type { BasicType } from "../../schemas/Output.ts"
 import { memoized, type Schema } from "../../schemas/Part.ts"
@@ -54,8 +54,8 @@ const typedFieldsOf = memoized(({ index, schema, unique }: AnyCollection) => {
   return new Map(names.map((name) => [name, fieldsOfIndex(name).map((field) => typedField(schema, field))]))
 })
 
-/** Sends an event for the first value of the wrong type, and returns whether there is one. */
-export const reportWrongType = (onEvent: OnEvent, { bounds, definition, name }: Search): boolean => {
+/** Throws KvError for the first value of the wrong type. The message does not contain the value. */
+export const checkSearchTypes = ({ bounds, definition, name }: Search): void => {
   const fields = typedFieldsOf(definition).get(name) ?? []
   for (const bound in bounds) {
     const values = bounds[bound] ?? []
@@ -66,10 +66,8 @@ export const reportWrongType = (onEvent: OnEvent, { bounds, definition, name }: 
       const { field, stated } = typed
       const index = plainNameOf(name)
       const what = bound === "value" ? "the value" : bound
-      const message = `in a search by ${index}, ${what} has the type ${typeOf(value)}, but the schema gives ${field} the type ${stated}. Values of different types are never equal and sort by their type, so the search can return too many rows or none. Convert the value first`
-      onEvent({ type: "search-type-mismatch", collection: definition.name, index, field, message })
-      return true
+      const message = `in a search by ${index}, ${what} has the type ${typeOf(value)}, but the schema gives ${field} the type ${stated}. Convert the value first`
+      throw errorIn(definition.name, message)
     }
   }
-  return false
 }
