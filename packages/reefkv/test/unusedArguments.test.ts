@@ -3,8 +3,7 @@ import { afterAll, expect, setDefaultTimeout, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { layerClient, open as openBytes } from "@reefkv/client"
-import { layerEmbedded } from "@reefkv/embedded/internal"
+import { layerClient, layerEmbedded, open as openBytes } from "@reefkv/client"
 import { Effect } from "effect"
 import { checkBackup } from "../src/backup/checkBackup.ts"
 import { nodeFlags } from "../src/cluster/nodeFlags.ts"
@@ -47,6 +46,8 @@ test.each([
     () => collection("c", odd),
     () => queue("q", odd),
     () => driver(odd),
+    () => Effect.runPromise(Effect.provide(Effect.void, layerEmbedded(odd))),
+    () => Effect.runPromise(Effect.provide(Effect.void, layerClient({ endpoints: 1, ...odd }))),
     () => serveKvConnect(db, odd),
     () => db.transaction(nothing, odd),
     () => db.snapshot(odd),

@@ -4,19 +4,16 @@ import { join } from "node:path"
 import {
   type ClientOptions,
   type Clients,
-  contextOf,
   guardedListener,
   invalidArgument,
   type KvError,
   planOfOption,
-  type RawClient,
   settingsOf,
-  type TxnClient,
   unsetOption
 } from "@reefkv/network-client/internal"
 import { shown } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
-import { Effect, Layer, References, type Scope } from "effect"
+import { Effect, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
 import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
@@ -180,7 +177,3 @@ const openClient = Effect.fnUntraced(function* (
   gates.set(embedded, { gate, startLimitMs, ungatedClients })
   return { ...(yield* clientsOf(parts, options)), embedded }
 })
-
-/** Provides the clients of an embedded store; it is closed with the layer. */
-export const layerEmbedded = (options: EmbeddedOptions = {}): Layer.Layer<RawClient | TxnClient, KvError> =>
-  Layer.effectContext(Effect.map(makeEmbeddedClient(options), contextOf))

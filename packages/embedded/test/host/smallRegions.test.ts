@@ -6,9 +6,8 @@ import { defaultStoreConfig } from "@reefkv/core"
 import { defaultSchedulerConfig } from "@reefkv/scheduler"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { RawClient } from "../../../client/src/index.ts"
 import { regionScale } from "../../src/host/regionSizes.ts"
-import { layerEmbedded } from "../../src/internal/index.ts"
+import { makeEmbeddedClient } from "../../src/internal/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-merge-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -17,7 +16,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }))
 const withStore = (options, stepMs, use) =>
   Effect.gen(function* () {
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(TestClock.adjust(stepMs), Effect.yieldNow)))
-    return yield* Effect.provide(RawClient.use(use), layerEmbedded(options))
+    return yield* Effect.scoped(Effect.flatMap(makeEmbeddedClient(options), ({ raw }) => use(raw)))
   }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
 
 const regionsAfter = (client, ms) =>
