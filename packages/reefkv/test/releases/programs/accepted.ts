@@ -29,5 +29,13 @@ export const accepted: ReadonlyArray<Accepted> = [
     example: "rows/zod/0",
     covers: ({ step, today }) =>
       step === "transaction: returns before its call ends" && today === 'throws KvError(reason: "invalid-argument")'
+  },
+  {
+    change: "refuse a value of a type that the schema rules out",
+    example: "deploys/zod/0",
+    covers: ({ at, context: { previousStep }, today }) =>
+      /#(by|byAny|getBy|listBy)$/.test(at) &&
+      today === 'throws KvError(reason: "invalid-argument")' &&
+      previousStep.events.some((event) => event.startsWith('{type: "search-type-mismatch"'))
   }
 ]
