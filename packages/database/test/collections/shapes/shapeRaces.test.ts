@@ -170,7 +170,7 @@ describe.each(["upgrade", "downgrade"])("during the %s of a renamed field", (cal
       return result
     }
     let steps = 0
-    await start({ transaction: watched })[call](second, { migrations: 0 })
+    await start({ transaction: watched })[call](second, call === "downgrade" ? { migrations: 0 } : undefined)
     expect(steps).toBeGreaterThan(1)
   }
 
