@@ -1,5 +1,6 @@
 /** Locks that leave no key behind. */
 import { expect, test } from "bun:test"
+import { encodeValue } from "@reefkv/format"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const options = { ttl: "1m", deleteOnRelease: true }
@@ -24,6 +25,19 @@ test("processes exclude each other, their tokens grow, and no key stays", async 
   expect(await world.store.snapshot().scan().toArray()).toEqual([])
 })
 
+test.each([1n, 2n ** 62n])("tokens grow from the stored token %p, with and without the option", async (stored) => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await db.lock("a", { ttl: "1m" }, () => {})
+  const [[key]] = await world.store.snapshot().scan().toArray()
+  await world.store.transaction((txn) => txn.put(key, encodeValue({ token: stored, until: 0 })))
+  const tokens = [stored]
+  for (const deleteOnRelease of [false, true, false, true, true]) {
+    tokens.push(await db.lock("a", { ttl: "1m", deleteOnRelease }, ({ token }) => token))
+  }
+  expect(tokens.filter((token, at) => at > 0 && token <= tokens[at - 1])).toEqual([])
+})
+
 test("a holder that has lost its lease does not delete the lock of a later holder", async () => {
   await using world = await virtualStore()
   const [resumed, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
@@ -46,35 +60,32 @@ test("a holder that has lost its lease does not delete the lock of a later holde
   await third
 })
 
-test.each(["renew", "release", "retake"])(
-  "a paused call does not %s a later lock with the same token",
-  async (step) => {
-    await using world = await virtualStore()
-    const [resumed, returned, done] = [1, 2, 3].map(() => Promise.withResolvers<void>())
-    let count = 0
-    const transaction = async (body, given) => {
-      if (++count === 2) await resumed.promise
-      const result = await world.store.transaction(body, given)
-      // A reply that comes after the end of the lease makes the call take the lock again.
-      if (count === 1 && step === "retake") await world.clock.pause(2_000)
-      return result
-    }
-    const tokens: Array<bigint> = []
-    const holding = (gate?) => (lease) => tokens.push(lease.token) && gate?.promise
-    const first = world
-      .process({}, { transaction })
-      .lock("a", { ttl: "1s", wait: "1h" }, holding(step === "renew" ? returned : undefined))
-    await world.clock.pause(5_000)
-    await world.process().lock("a", options, () => {})
-    const third = world.process().lock("a", { ttl: "1m" }, holding(done))
-    await world.clock.pause(100)
-    const stored = () => world.store.snapshot().scan().toArray()
-    const before = await stored()
-    resumed.resolve()
-    await world.clock.pause(100)
-    expect([tokens, await stored()]).toEqual([step === "retake" ? [1n] : [1n, 1n], before])
-    returned.resolve()
-    done.resolve()
-    await Promise.all([first, third])
+test.each(["renew", "release", "retake"])("a paused call does not %s a later lock", async (step) => {
+  await using world = await virtualStore()
+  const [resumed, returned, done] = [1, 2, 3].map(() => Promise.withResolvers<void>())
+  let count = 0
+  const transaction = async (body, given) => {
+    if (++count === 2) await resumed.promise
+    const result = await world.store.transaction(body, given)
+    // A reply that comes after the end of the lease makes the call take the lock again.
+    if (count === 1 && step === "retake") await world.clock.pause(2_000)
+    return result
   }
-)
+  const tokens: Array<bigint> = []
+  const holding = (gate?) => (lease) => tokens.push(lease.token) && gate?.promise
+  const first = world
+    .process({}, { transaction })
+    .lock("a", { ttl: "1s", wait: "1h" }, holding(step === "renew" ? returned : undefined))
+  await world.clock.pause(5_000)
+  await world.process().lock("a", options, () => {})
+  const third = world.process().lock("a", { ttl: "1m" }, holding(done))
+  await world.clock.pause(100)
+  const stored = () => world.store.snapshot().scan().toArray()
+  const before = await stored()
+  resumed.resolve()
+  await world.clock.pause(100)
+  expect([tokens.length, await stored()]).toEqual([step === "retake" ? 1 : 2, before])
+  returned.resolve()
+  done.resolve()
+  await Promise.all([first, third])
+})

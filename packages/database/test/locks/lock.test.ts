@@ -20,6 +20,8 @@ afterEach(() => world.close())
 const failure = (promise: Promise<unknown>) => promise.catch((error: unknown) => error)
 const record = async () => decodeValue((await store.snapshot().get(lockKey(["report"]))) ?? new Uint8Array())
 
+const isGrowing = (tokens: ReadonlyArray<bigint>) => tokens.every((token, at) => token > (tokens[at - 1] ?? 0n))
+
 test("one function at a time runs, with tokens that grow", async () => {
   let running = 0
   let runningMax = 0
@@ -35,8 +37,8 @@ test("one function at a time runs, with tokens that grow", async () => {
   expect(await work(one)).toBe("done")
   await Promise.all([work(one), work(other)])
   expect(runningMax).toBe(1)
-  expect(tokens).toEqual([1n, 2n, 3n])
-  expect(await record()).toEqual({ token: 3n, until: 0 })
+  expect([tokens.length, isGrowing(tokens)]).toEqual([3, true])
+  expect(await record()).toEqual({ token: tokens[2], until: 0 })
 })
 
 test("an error of the function is passed on and frees the lock", async () => {
@@ -45,7 +47,7 @@ test("an error of the function is passed on and frees the lock", async () => {
     throw mine
   }
   expect(await failure(one.lock(["report"], { ttl: "30s" }, throwing))).toBe(mine)
-  expect(await other.lock(["report"], { ttl: "30s", wait: "0s" }, ({ token }) => token)).toBe(2n)
+  expect(await other.lock(["report"], { ttl: "30s", wait: "0s" }, () => "free")).toBe("free")
 })
 
 test("a held lock is refused when the waiting time is over, and other keys are free", async () => {
@@ -110,7 +112,7 @@ test("calls of one process wait in line, so that a free lock does not start a tr
   )
   const tokens = await Promise.all(calls)
   expect(attempts).toBeLessThan(count * 8)
-  expect(tokens).toEqual(Array.from({ length: count }, (_, i) => BigInt(i + 1)))
+  expect(isGrowing(tokens)).toBe(true)
 })
 
 test("a call in the line is refused when its own waiting time is over, and the others go on", async () => {
@@ -120,7 +122,7 @@ test("a call in the line is refused when its own waiting time is over, and the o
     expect(await failure(hasty)).toMatchObject({ reason: "deadline" })
     return [first, last]
   })
-  expect(await Promise.all(waiting)).toEqual([2n, 3n])
+  expect(isGrowing(await Promise.all(waiting))).toBe(true)
 })
 
 test("closing the database frees a lock whose function ends at its signal", async () => {
@@ -137,7 +139,7 @@ test("closing the database frees a lock whose function ends at its signal", asyn
   await started.promise
   await db.close()
   await holding
-  expect(atClose).toEqual({ token: 1n, until: 0 })
+  expect(atClose).toEqual({ token: expect.any(BigInt), until: 0 })
 })
 
 test("wrong arguments are named", async () => {
@@ -194,7 +196,7 @@ const holdWithLateRenewal = (delay: () => Promise<void>) => {
 
 test("the signal is aborted at the end of the lease, also if a renewal outlasts its timeout", async () => {
   expect(await holdWithLateRenewal(() => world.clock.pause(22_000))).toEqual({ isAborted: true, heldMs: 30_000 })
-  expect(await record()).toEqual({ token: 1n, until: 0 })
+  expect(await record()).toEqual({ token: expect.any(BigInt), until: 0 })
 })
 
 test("a renewal that is answered just before the end of the lease keeps the lock", async () => {

@@ -26,7 +26,7 @@ test("an aborted signal takes no lock", async () => {
   expect(await failure(one.lock("report", { ...long, signal: AbortSignal.abort("stop") }, neverRuns))).toMatchObject(
     cancelled
   )
-  expect(await one.lock("report", long, ({ token }) => token)).toBe(1n)
+  expect(await world.store.snapshot().scan().toArray()).toEqual([])
 })
 
 test.each(["this", "another"])(
@@ -36,14 +36,14 @@ test.each(["this", "another"])(
     await world.clock.pause(100)
     const controller = new AbortController()
     const waiting = failure(one.lock("report", { ...long, signal: controller.signal }, neverRuns))
-    const next = one.lock("report", long, ({ token }) => token)
+    const next = one.lock("report", long, () => "next")
     await world.clock.pause(100)
     const abortedMs = world.clock.nowMs()
     controller.abort("stop")
     expect(await waiting).toMatchObject(cancelled)
     expect(world.clock.nowMs()).toBe(abortedMs)
     await held
-    expect(await next).toBe(2n)
+    expect(await next).toBe("next")
     expect(world.clock.nowMs() - abortedMs).toBeLessThan(61_000)
   }
 )

@@ -38,20 +38,23 @@ const withEarlyFailures = () => {
 
 test("a lock whose lease has ended before its answer arrives does not run beside the next holder", async () => {
   const steps: Array<string> = []
+  const tokens: Array<bigint> = []
   const hold = (db, name: string) =>
     db.lock(["report"], { ttl: "3s" }, async ({ token }) => {
-      steps.push(`${name} begins with ${token}`)
+      steps.push(`${name} begins`)
+      tokens.push(token)
       await pause(2_000)
       steps.push(`${name} ends`)
     })
   const late = hold(withLateAnswers(4_000), "late")
   await pause(100)
   await Promise.all([late, hold(start().db, "other")])
-  expect(steps).toEqual(["other begins with 2", "other ends", "late begins with 3", "late ends"])
+  expect(steps).toEqual(["other begins", "other ends", "late begins", "late ends"])
+  expect(tokens[1]).toBeGreaterThan(tokens[0])
 })
 
 test("one late answer does not fail a call that does not wait for the lock", async () => {
-  expect(await withLateAnswers(2_900).lock(["report"], { ttl: "3s", wait: "0s" }, ({ token }) => token)).toBe(2n)
+  expect(await withLateAnswers(2_900).lock(["report"], { ttl: "3s", wait: "0s" }, () => "ran")).toBe("ran")
 })
 
 test("a lock whose answers always take longer than its ttl fails, and names the cause", async () => {
