@@ -1,7 +1,7 @@
 /**
  * Finds the parts of a valid schedule that other schedulers interpret differently, or that people often get wrong. The
- * interpretation cannot change, because stored schedules must keep their times, so `repeat` warns instead. Each warning
- * says how the part is interpreted, and what to write instead.
+ * interpretation cannot change, because stored schedules must keep their times. So `repeat` refuses the first kind, and
+ * warns about the second. Each text says how the part is interpreted, and what to write instead.
  */
 import { type Schedule, shown } from "@reefkv/format/internal"
 
@@ -25,11 +25,30 @@ const cycles = [
   { field: "weekday", size: 7, whole: "week" }
 ] as const
 
-export const doubtsOf = ({ cron, timeZone }: Pick<Schedule, "cron" | "timeZone">, nowMs: number): Array<string> => {
+type Timing = Pick<Schedule, "cron" | "timeZone">
+
+/** The abbreviations that are IANA zones. The meaning of any other abbreviation depends on the runtime. */
+const ianaAbbreviation = /^(?:CET|EET|EST|HST|MET|MST|WET)$/i
+const abbreviation = /^(?!GMT|UCT)[A-Z]{2}T$/i
+
+const findings = (cron: string, checks: ReadonlyArray<(fields: Fields) => string | undefined>): Array<string> => {
   const fields = fieldsOf(cron)
-  const ofFields = fields === undefined ? [] : [yearLast, weekdayNumbers, dayAndWeekday, unevenStep, burst, lateDay]
-  return [...ofFields.map((doubt) => fields && doubt(fields)), zone(timeZone, nowMs)].filter((one) => one !== undefined)
+  return checks.flatMap((check) => (fields && check(fields)) ?? [])
 }
+
+/** Returns the parts that have no single meaning. */
+export const ambiguitiesOf = ({ cron, timeZone }: Timing): Array<string> => {
+  // Node takes "BST" for Bangladesh and "IST" for India.
+  const isAmbiguous = abbreviation.test(timeZone) && !ianaAbbreviation.test(timeZone)
+  const ofZone = `the time zone ${shown(timeZone)} can mean several places. Write the name of one, such as "Europe/London"`
+  return [...findings(cron, [yearLast, weekdayNumbers]), ...(isAmbiguous ? [ofZone] : [])]
+}
+
+/** Returns the parts whose standard meaning often surprises. */
+export const doubtsOf = ({ cron, timeZone }: Timing, nowMs: number): Array<string> =>
+  [...findings(cron, [dayAndWeekday, unevenStep, burst, lateDay]), zone(timeZone, nowMs)].filter(
+    (one) => one !== undefined
+  )
 
 /** Splits an expression into its fields. Returns undefined for a shortcut such as "@daily". */
 const fieldsOf = (cron: string): Fields | undefined => {
@@ -42,24 +61,26 @@ const fieldsOf = (cron: string): Fields | undefined => {
 const isAny = (field: string): boolean => field === "*" || field === "?"
 
 /**
- * Warns about an expression that seems to come from Amazon EventBridge, which has six fields with the year last, and
+ * Finds an expression that seems to come from Amazon EventBridge, which has six fields with the year last, and
  * "?" as the day or the weekday. ReefKV reads six fields as beginning with the second, so the "?" lands in the hour or
  * the month.
  */
 const yearLast = ({ day, hour, minute, month, second, weekday }: Fields): string | undefined => {
   const hasStrayMark = [second, minute, hour, month].some((field) => field?.includes("?"))
-  if (second === undefined) return hasStrayMark ? '"?" is read as "*"' : undefined
+  if (second === undefined)
+    return hasStrayMark ? '"?" is only for the day or the weekday. Write "*" or a number' : undefined
   // For example, "0 9 * * 1-5 *" would run every hour from January to May.
   const hasWeekdaysAsMonths = hour === "*" && day === "*" && weekday === "*" && /^[1-7](?:[,-][1-7])*$/.test(month)
   if (!hasStrayMark && !hasWeekdaysAsMonths) return undefined
   return (
     `six fields are read as second ${second}, minute ${minute}, hour ${hour}, day ${day}, month ${month} and weekday ${weekday}. ` +
-    "If the last field is a year, as in Amazon EventBridge, leave it out"
+    "If the last field is a year, as in Amazon EventBridge, leave it out. " +
+    'Otherwise write "*" for "?", and names such as JAN for months'
   )
 }
 
 /**
- * Warns about numeric weekdays together with "?". The "?" shows that the expression comes from Quartz or EventBridge,
+ * Finds numeric weekdays together with "?". The "?" shows that the expression comes from Quartz or EventBridge,
  * where 1 is Sunday, or from Spring, where 1 is Monday.
  */
 const weekdayNumbers = ({ day, weekday }: Fields): string | undefined =>
@@ -98,8 +119,8 @@ const lateDay = ({ day, month }: Fields): string | undefined =>
     : undefined
 
 const zone = (timeZone: string, nowMs: number): string | undefined => {
-  // Abbreviations mislead: Node takes "BST" for Bangladesh and "IST" for India, and "EST" has no daylight saving time.
-  const isAbbreviation = /^(?!GMT|UCT)[A-Z]{2}T$/i.test(timeZone)
+  // "EST" has no daylight saving time.
+  const isAbbreviation = abbreviation.test(timeZone)
   const hasReversedSign = /^Etc\/GMT[+-][1-9]/i.test(timeZone)
   if (!isAbbreviation && !hasReversedSign) return undefined
   const format = new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" })

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import "croner"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
 import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
+import { ambiguitiesOf } from "../../src/queues/cronDoubts.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()
@@ -190,9 +191,35 @@ test("overlap skip knows the job that ran before it was turned on, and sends one
 test.each([
   ["0 12 * * ? *", "UTC", "second 0, minute 12, hour *, day *, month ? and weekday *"],
   ["0 12 ? * 2 *", "UTC", "If the last field is a year"],
-  ["0 9 * * 1-5 *", "UTC", "The next runs are at 2027-01-01T00:09:00Z, 2027-01-01T01:09:00Z, 2027-01-01T02:09:00Z"],
-  ["? 3 * * *", "UTC", '"?" is read as "*"'],
-  ["0 0 12 ? * 2", "UTC", "1 is read as Monday"],
+  ["0 9 * * 1-5 *", "UTC", "names such as JAN for months"],
+  ["? 3 * * *", "UTC", 'Write "*" or a number'],
+  ["0 0 12 ? * 2", "UTC", "1 is read as Monday"]
+])("%s in %s is refused, and the stored schedule stays", async (cron, timeZone, text) => {
+  const { jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "@daily" })
+  const refusal = { reason: "invalid-argument", message: expect.stringContaining(text) }
+  await expect(jobs.repeat("tick", "a", { cron, timeZone })).rejects.toMatchObject(refusal)
+  expect([events, await jobs.repeating()]).toMatchObject([[], [{ cron: "@daily" }]])
+})
+
+test("an abbreviation that is no IANA zone is refused, even if the runtime knows it", () => {
+  const refused = ["BST", "ist", "EST", "GMT"].map((timeZone) => ambiguitiesOf({ cron: "@daily", timeZone }).length)
+  expect(refused).toEqual([1, 1, 0, 0])
+})
+
+test("an ambiguous schedule that an earlier release has stored goes on, and can be replaced", async () => {
+  const { db, jobs } = start()
+  await jobs.repeat("tick", "a", { cron: "0 9 * * * *" })
+  await db.in(work.messages).patch(["schedule:tick", 0, 0n, 0], { cron: "0 9 * * ? *" })
+  const got = []
+  jobs.consume(({ occurrence }) => got.push(occurrence.at.toISOString().slice(11, 16)))
+  await pause(4_200_000)
+  await jobs.repeat("tick", "a", { cron: "0 9 * * *" })
+  expect([got, (await jobs.repeating())[0].next.getUTCHours()]).toEqual([["00:09", "01:09"], 9])
+})
+
+test.each([
+  ["0 9 1-7 * 1", "UTC", "The next runs are at 2027-01-01T09:00:00Z, 2027-01-02T09:00:00Z, 2027-01-03T09:00:00Z"],
   ["0 9 1-7 * 1", "UTC", 'Write "+1" if both must match'],
   ["*/45 * * * *", "UTC", "not always 45 minutes apart"],
   ["0/7 * * * * *", "UTC", "not always 7 seconds apart"],
@@ -219,7 +246,8 @@ test("ordinary schedules, and those that the warnings advise, get no warning", a
   const { jobs } = start()
   const ordinary = ["* * * * *", "*/15 9-17 * * 1-5", "* 9-17 * * *", "0 0 12 * * ?", "0 0 12 ? * MON#2", "0 0 1 */3 *"]
   const advised = ["0,45 * * * *", "0 9 1-7 * +1", "0-59 9 * * *", "0 0 L * *", "0 0 31 1-12 *", "0 0 1-31/2 * *"]
-  for (const cron of [...ordinary, ...advised]) await jobs.repeat("tick", "a", { cron })
+  for (const cron of [...ordinary, ...advised, "0 9 * * JAN-MAY *", "0 0 12 * * 2"])
+    await jobs.repeat("tick", "a", { cron })
   for (const timeZone of ["UTC", "GMT", "Etc/UTC", "Etc/GMT+0", "Japan", "Europe/London", "+05:00"]) {
     await jobs.repeat("tick", "a", { cron: "@daily", timeZone })
   }
