@@ -58,14 +58,11 @@ test("a job can send its own id through the other copy's database", async () => 
   const directory = mkdtempSync(join(tmpdir(), "reefkv-copies-"))
   using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
   await using db = await open(directory)
-  const dropped = []
-  await using other = await openInSecond(directory, {
-    onEvent: (event) => event.type === "send-dropped" && dropped.push(event)
-  })
+  await using other = await openInSecond(directory)
   const polls = queue("polls", { value: z.number() })
   const sent = Promise.withResolvers()
   await db.in(polls).send(1, { id: "poll" })
   db.in(polls).consume(async () => sent.resolve(await other.in(polls).send(2, { id: "poll", delay: "1h" })))
   await sent.promise
-  expect(dropped).toEqual([])
+  expect(await Array.fromAsync(db.in(polls).delayed())).toMatchObject([{ id: "poll", value: 2 }])
 })

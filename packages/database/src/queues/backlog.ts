@@ -26,7 +26,7 @@ import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { after } from "./deadLetters.ts"
 import type { QueueHost } from "./QueueHost.ts"
-import { isRenumbered, QueueRows, type Stored, serialIn, without } from "./QueueRows.ts"
+import { isRenumbered, QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, listedValue, type Messages, messagesOf, type Queue } from "./queue.ts"
 import { readPlan } from "./readPlan.ts"
 import { findById, type InOrder, isDate } from "./send.ts"
@@ -262,7 +262,7 @@ async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state:
 }
 
 async function* pagesOfGroup({ store }: QueueHost, { name }: Messages, group: string, nowMs: number): Pages {
-  for (const search = new GroupSearch(name, group); !search.isDone;) {
+  for (const search = new GroupSearch(name, group); !search.isDone; ) {
     const page = await readPlan(store.snapshot(), search.nextPage(nowMs))
     yield page.flatMap(({ position, state }) => {
       const key = queueKeyIn(name, position)
@@ -273,11 +273,11 @@ async function* pagesOfGroup({ store }: QueueHost, { name }: Messages, group: st
 
 const runNow = async (rows: QueueRows, id: string): Promise<boolean> => {
   const nowMs = await rows.nowMs()
-  const found = (await findById(rows, id)).find((stored) => stateOf(...stored, nowMs) === "delayed")
+  const delayed = (await findById(rows, id)).filter((stored) => stateOf(...stored, nowMs) === "delayed")
+  const found = delayed.find(([, { followsAtMs }]) => followsAtMs === undefined) ?? delayed[0]
   if (found === undefined) return false
   const [key, message] = found
-  await rows.messages.delete(...key)
-  await rows.unlink([found])
-  await rows.put([[queueKeys.waiting(nowMs, serialOf(key)), { ...without(message, "lease"), hasPlace: true }]])
+  // A follower loses its own delay, but a take still lets it wait for the job before it.
+  await rows.move([key, { ...message, ...(message.followsAtMs !== undefined && { followsAtMs: nowMs }) }], nowMs)
   return true
 }

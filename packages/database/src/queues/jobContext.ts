@@ -1,17 +1,13 @@
 /**
- * Lets a call find the job whose handler has made it. This has two purposes:
- *
- * - The transactions of a job that has timed out are aborted. Otherwise they would keep their locks, and the next
- *   attempt and other jobs would wait for those locks until they time out too.
- * - A job may send a message with its own id, although the same send from any other code would be a duplicate.
+ * Lets a call find the job whose handler has made it, so that the transactions of a job that has timed out are aborted.
+ * Otherwise they would keep their locks, and the next attempt and other jobs would wait for those locks until they time
+ * out too.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import type { Serial } from "@reefkv/format/internal"
 
 export interface CallingJob {
-  readonly serial: Serial
   /** Aborted when the job times out. */
-  readonly timedOut: AbortSignal | undefined
+  readonly timedOut: AbortSignal
 }
 
 interface Shared {
@@ -21,7 +17,7 @@ interface Shared {
 
 /**
  * The context is kept on the global object, because a handler can call a database that another copy of the package has
- * opened. Increase the number whenever `CallingJob` changes.
+ * opened. Increase the number whenever a copy of 0.13 could misread `CallingJob`.
  */
 const key = Symbol.for("reefkv/callingJob/1")
 const holder: typeof globalThis & { [key]?: Shared } = globalThis
@@ -45,8 +41,6 @@ export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
     return context === undefined || context.getStore() === job ? body(tx) : context.run(job, body, tx)
   }
 }
-
-export const callingJobSerial = (): Serial | undefined => shared.context?.getStore()?.serial
 
 /**
  * Returns the timeout signal of the calling job. Returns undefined once the job has timed out, so that its handler can

@@ -28,7 +28,7 @@ import {
 import { PageSize } from "../store/PageSize.ts"
 import { isMessage } from "./DamagedMessages.ts"
 import type { QueueHost } from "./QueueHost.ts"
-import { isLinked, isSame, QueueRows } from "./QueueRows.ts"
+import { claimOf, isLinked, isSame, QueueRows } from "./QueueRows.ts"
 import { innerTransaction, type Messages } from "./queue.ts"
 
 /** The most rows that are checked together, and the most that one transaction corrects. */
@@ -73,10 +73,10 @@ const liveMessages: Step = {
   correct: async (rows, [key, bytes]) => {
     const message = valueIn<Message>(bytes)
     await rows.relink([key, message])
-    const { id, keepMs } = message
+    const { id } = message
     // A dead letter that 0.3 has resent has no claim on its id.
     if (id === undefined || (await rows.claims.get(...queueKeys.id(id))) !== undefined) return
-    await rows.claims.put(queueKeys.id(id), { serial: serialOf(key), ...(keepMs !== undefined && { keepMs }) })
+    await rows.claims.put(queueKeys.id(id), claimOf([key, message]))
   }
 }
 

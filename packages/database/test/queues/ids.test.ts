@@ -16,11 +16,11 @@ test("a message is due at its time, and one in the past at once", async () => {
   expect([got, await rows()]).toEqual([["past", "later"], []])
 })
 
-test("an id is refused while its message waits, runs or waits for a retry, and is free afterwards", async () => {
+test("an id with keepId is refused while its message waits, runs or waits for a retry, and is free afterwards", async () => {
   const { jobs } = start()
   const got = []
   const again = async () => expect(await jobs.send("duplicate", { id: "7-1" })).toBe("7-1")
-  await jobs.send("first", { id: "7-1" })
+  await jobs.send("first", { id: "7-1", keepId: "1ms" })
   await again()
   const handle = async ({ attempt, id, value }) => {
     got.push(`${id} ${value}`)
@@ -29,7 +29,7 @@ test("an id is refused while its message waits, runs or waits for a retry, and i
   }
   jobs.consume(handle, { lease: "1s", concurrency: 5 })
   for (let i = 0; i < 9; i++) await pause(500).then(again)
-  await pause(1_000)
+  await pause(60_000)
   expect(await rows()).toEqual([])
   await jobs.send("second", { id: "7-1" })
   await pause(10)
@@ -162,11 +162,12 @@ test.each(["send", "send and done", "done and send", "keepId", "a generated id"]
     const got = []
     const keep = how === "keepId" ? { keepId: "1s" } : {}
     await jobs.send("1", how === "a generated id" ? {} : { id: "poll", ...keep })
-    jobs.consume(async ({ done, id, value }) => {
+    jobs.consume(async ({ again, done, id, value }) => {
       if (got.push(value) === 3) return
       const next = (to) => to.in(work).send(`${got.length + 1}`, { id, delay: "1s", ...keep })
       if (how === "send and done") await db.transaction((tx) => next(tx).then(() => done(tx)))
-      else if (how === "done and send" || how === "keepId") await db.transaction((tx) => done(tx).then(() => next(tx)))
+      else if (how === "keepId") await again(`${got.length + 1}`, { delay: "1s" })
+      else if (how === "done and send") await db.transaction((tx) => done(tx).then(() => next(tx)))
       else await next(db)
       await jobs.send("duplicate", { id })
     })
@@ -178,10 +179,10 @@ test.each(["send", "send and done", "done and send", "keepId", "a generated id"]
 test.each([
   ["inherits", {}, 1],
   ["replaces", { keepId: "1s" }, 2]
-])("a job that sends its own id again %s keepId", async (_, keep, expected) => {
+])("a successor %s keepId", async (_, keep, expected) => {
   const { jobs } = start()
   let hooks = 0
-  jobs.consume(({ id, value }) => value === "hook" && ++hooks && jobs.send("poll", { id, delay: "1s", ...keep }))
+  jobs.consume(({ again, value }) => value === "hook" && ++hooks && again("poll", { delay: "1s", ...keep }))
   for (const _ of ["first", "duplicate"]) {
     await jobs.send("hook", { id: "x", keepId: "1h" })
     await pause(5_000)
@@ -189,9 +190,9 @@ test.each([
   expect(hooks).toBe(expected)
 })
 
-test("while a job runs, its id is a duplicate for other jobs and other code of its process", async () => {
+test("while a job with keepId runs, its id is a duplicate for other jobs and other code of its process", async () => {
   const { db, jobs } = start()
-  await jobs.send("runs", { id: "x" })
+  await jobs.send("runs", { id: "x", keepId: "1s" })
   await jobs.send("sends", { id: "y" })
   jobs.consume(({ id }) => (id === "x" ? never() : jobs.send("duplicate", { id: "x" })), { concurrency: 2 })
   await pause(10)
@@ -207,8 +208,8 @@ test.each([
 ])("cancel ends a job that has sent its id again and then failed: %s %j", async (delay, options, delayed) => {
   const { jobs } = start()
   const id = await jobs.send("first", options)
-  const handle = async ({ value }) => {
-    if (value === "first") await jobs.send("next", { id, delay }).then(() => Promise.reject("no"))
+  const handle = async ({ again, value }) => {
+    if (value === "first") await again("next", { delay }).then(() => Promise.reject("no"))
   }
   jobs.consume(handle, { retry: "10s" })
   await pause(15_000)

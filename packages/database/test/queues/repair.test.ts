@@ -34,11 +34,12 @@ test("only messages lie where an older consumer looks for them", async () => {
 
 test("an id is in use while an older consumer has its message, and free when that has ended it", async () => {
   const { jobs } = start()
-  await jobs.send("a", { id: "x" })
+  await jobs.send("a", { id: "x", keepId: "1ms" })
   await older(leased)
   await jobs.send("duplicate", { id: "x" })
   expect([await jobs.counts(), await jobs.cancel("x")]).toEqual([{ ...none, running: 1 }, false])
   await older()
+  await pause(1_100)
   await jobs.send("b", { id: "x", keepId: "10s" })
   await older()
   await jobs.send("duplicate", { id: "x" })
@@ -152,26 +153,29 @@ test("the jobs and the calls of a healthy queue do not wait for its repair", asy
   expect(await isMarked()).toBe(true)
 })
 
-test("the first job of a long queue starts while the repair is still reading", async () => {
+test("the repair lets other work run between its pages, even if the store answers at once", async () => {
   const { db } = start()
-  await db.transaction((tx) => Promise.all(Array.from({ length: 4_000 }, () => tx.in(work).send("a", { priority: 1 }))))
+  await db.transaction((tx) => Promise.all(Array.from({ length: 1_000 }, () => tx.in(work).send("a", { priority: 1 }))))
   await unmark()
-  let checked = 0
-  const snapshot = (options) => {
-    const real = world().store.snapshot(options)
-    const getMany = (keys) => {
-      checked += keys.length
-      return real.getMany(keys)
+  const all = await world().store.snapshot().scan().toArray()
+  const values = new Map(all.map(([key, value]) => [key.toHex(), value]))
+  let [sinceTurn, most] = [0, 0]
+  const atOnce = {
+    scan: ({ end, start }) => ({
+      pages: () => [all.filter(([key]) => Buffer.compare(start, key) <= 0 && Buffer.compare(key, end) < 0)]
+    }),
+    getMany: async (keys) => {
+      sinceTurn += keys.length
+      most = Math.max(most, sinceTurn)
+      setImmediate(() => {
+        sinceTurn = 0
+      })
+      return keys.map((key) => values.get(key.toHex()))
     }
-    return options?.timestamp === undefined ? real : { scan: (range) => real.scan(range), getMany }
   }
-  const first = Promise.withResolvers()
-  const consumer = world()
-    .process({}, { snapshot })
-    .in(work)
-    .consume(() => first.resolve(checked))
-  expect(await first.promise).toBeLessThan(4_000)
-  await consumer.stop()
+  const snapshot = (options) => (options?.timestamp === undefined ? world().store.snapshot(options) : atOnce)
+  await world().process({}, { snapshot }).in(work).discard("unknown")
+  expect([most, await isMarked()]).toEqual([256, true])
 })
 
 test("a transaction that meets a stale locator gets the right answers in each run, and commits once", async () => {

@@ -1,15 +1,14 @@
-/** `job.again`, the event for a dropped send, and the group and priority of jobs. */
+/** `job.again`, and the group and priority of jobs. */
 import { expect, test } from "bun:test"
 import { AsyncResource } from "node:async_hooks"
 import { z } from "zod"
 import { queue } from "../../../reefkv/src/index.ts"
-import { jobWorld, never, none, work } from "./jobWorld.ts"
+import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, pause, start } = jobWorld()
 /** Runs a callback as a shared rate limiter does: outside the context of the job. */
 const outside = new AsyncResource("limiter")
 const limited = (task) => outside.runInAsyncScope(task)
-const dropped = () => events.filter(({ type }) => type === "send-dropped")
 
 test.each([{ id: "order-7" }, {}, { id: "order-7", group: "ada", priority: 3 }, { group: "ada" }])(
   "again works outside the context of its job, and passes on %j",
@@ -99,30 +98,6 @@ test("again refuses wrong arguments, and a job whose time is over", async () => 
     expect.stringContaining("timed out")
   ])
   expect(await jobs.counts()).toEqual({ ...none, dead: 1 })
-})
-
-test("a send that is dropped for a running job is reported once, and only after a commit", async () => {
-  const { db, jobs } = start()
-  const worker = start()
-  await jobs.send("first", { id: "7" })
-  await jobs.send("duplicate of a waiting message", { id: "7" })
-  worker.jobs.consume(never)
-  await pause(100)
-  const sendTwice = (tx) => Promise.all([tx.in(work).send("a", { id: "7" }), tx.in(work).send("b", { id: "7" })])
-  await db.transaction((tx) => sendTwice(tx).then(() => Promise.reject())).catch(() => {})
-  expect(dropped()).toEqual([])
-  await db.transaction(sendTwice)
-  expect(dropped()).toEqual([{ type: "send-dropped", queue: "work", id: "7" }])
-  worker.kill()
-})
-
-test("a send that keepId drops is reported while the job that has called done is still running", async () => {
-  const { db, jobs } = start()
-  await jobs.send("first", { id: "7", keepId: "1h" })
-  jobs.consume((job) => db.transaction(job.done).then(() => limited(() => jobs.send("next", { id: job.id }))))
-  await pause(100)
-  await jobs.send("duplicate of a finished job", { id: "7" })
-  expect(dropped()).toHaveLength(1)
 })
 
 test("a dead letter has its group and priority", async () => {

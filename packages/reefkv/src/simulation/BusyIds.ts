@@ -1,10 +1,11 @@
 /**
- * A fault that makes a queue drop a message because a running job has the same id. It is injected once for each queue:
+ * A fault that makes a queue drop a message because a running job has the same id and `keepId`. It is injected once for
+ * each queue:
  *
  * 1. A process sends a message with an id. The response is delayed until the job for that message has done its work.
  *    The other processes are paused for a moment.
  * 2. The end of that job is delayed until the processes have returned. Their further changes come too late for the job
- *    to see them, and their sends with the same id are dropped.
+ *    to see them, and their sends with the same id are dropped if the job has `keepId`.
  */
 import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody, OpenCall, OpenJob } from "./Incarnation.ts"
@@ -69,7 +70,7 @@ export class BusyIds {
     if (areSendersDone()) return undefined
     this.queuesWithSlowJob.add(job.queue)
     this.withSlowJob.add(incarnation)
-    faults.record("pauses", incarnation.name, `${text} is slow to end, and meanwhile a send with its id does nothing`)
+    faults.record("pauses", incarnation.name, `${text} is slow to end, and meanwhile its id stays in use`)
     // Limit the delay, so that the job's attempt does not time out. If a transaction ends the job, also stay below the
     // lease's renewal, which would make that transaction run again.
     const limitMs = Math.min(

@@ -4,8 +4,6 @@ import { plannedFailure } from "./app/jobCalls.ts"
 
 export const isPlanned = ({ collection, error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
-  // The model sends ids again, whatever the state of their messages is.
-  if (type === "send-dropped") return true
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
   // The released data has rows from before the migration of `people`, which no step repairs.

@@ -310,11 +310,14 @@ const edit = (db, text: string, options) =>
 const copyPage = async (from) => from.in(texts).put(["copy"], await from.in(texts).get("page"))
 const expectCopy = async (db) => expect(await db.in(texts).get("copy")).toBe(await db.in(texts).get("page"))
 
+/** `keepId` drops the sends during a job. */
+const pageId = (isMended: boolean) => ({ id: "page", ...(!isMended && { keepId: "1ms" }) })
+
 const droppedChange = {
   "a page is edited twice": (isMended) => ({
     processes: {
       web: async (db) => {
-        for (const text of ["draft", "final"]) await edit(db, text, isMended ? {} : { id: "page" })
+        for (const text of ["draft", "final"]) await edit(db, text, pageId(isMended))
       }
     },
     workers: { copier: (db) => db.in(tasks).consume(() => db.transaction(copyPage)) },
@@ -324,7 +327,7 @@ const droppedChange = {
     processes: {
       web: async (db) => {
         for (const text of ["draft", "better", "final"]) {
-          await edit(db, text, { delay: "1s", id: isMended ? crypto.randomUUID() : "page" })
+          await edit(db, text, { delay: "1s", ...pageId(isMended) })
           await sleep(2_000)
         }
       }
@@ -335,7 +338,7 @@ const droppedChange = {
     check: expectCopy
   }),
   "two editors save once": (isMended) => ({
-    processes: each(["ada", "bob"], (db, { name }) => edit(db, name, isMended ? {} : { id: "page" })),
+    processes: each(["ada", "bob"], (db, { name }) => edit(db, name, pageId(isMended))),
     workers: { copier: (db) => db.in(tasks).consume(() => db.transaction(copyPage)) },
     check: expectCopy
   })

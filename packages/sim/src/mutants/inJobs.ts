@@ -32,9 +32,23 @@ export const inJobs: MutantsByName = {
   "id-not-kept": {
     what: "an id with keepId is free as soon as its message is done",
     workload: "queues",
-    in: "QueueRows.isInUse",
-    from: "return (await this.nowMs()) < untilMs",
-    to: "return false"
+    in: "admit",
+    from: "nowMs < claim.untilMs",
+    to: "false"
+  },
+  "send-during-job-dropped": {
+    what: "a send whose id belongs to a running job is dropped",
+    workload: "queues",
+    in: "admit",
+    from: "claim.keepMs !== undefined",
+    to: "true"
+  },
+  "follower-starts-early": {
+    what: "a message that was sent during a job starts while that job waits for its retry",
+    workload: "queues",
+    in: "mayStart",
+    from: "message.id === undefined || !isUnstarted(stored)",
+    to: "true"
   },
   "dead-letter-too-early": {
     what: "a message becomes a dead letter one attempt too early",
@@ -120,8 +134,9 @@ export const inJobs: MutantsByName = {
   "own-id-dropped": {
     what: "the message that a job sends with its own id is dropped as a duplicate",
     workload: "tenants",
-    in: "makeWriter",
-    from: "passed === undefined &&"
+    in: "admit",
+    from: "mayBeRunning(holder) ? undefined : holder",
+    to: "holder"
   },
   "group-limit-per-process": {
     what: "a consumer counts only its own jobs of a group",

@@ -11,7 +11,11 @@ const fixed: ReadonlyArray<readonly [name: string, seeds: Array<number>, counted
   ["indexes", [1, 2, 3], ["indexed", "searchesWhileFilling", "entriesChecked"]],
   ["live", [1, 2, 3], ["results", "changes", "currentLoops"]],
   ["migrations", [1, 2, 3], ["upgrade", "downgrade", "lockedOut", "rowsChecked"]],
-  ["queues", [2, 3, 4], ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked"]],
+  [
+    "queues",
+    [2, 3, 4],
+    ["furtherRuns", "cancelled", "keptIds", "postponed", "jobTransactions", "messagesChecked", "sendsKept"]
+  ],
   ["tenants", [2, 3, 4, 5, 6], ["prioritiesChecked", "groupsAtLimit", "heldByPause", "resent"]],
   ["job-groups", [1], ["ordersChecked", "atHighLimit", "atLowLimit", "rollsBack"]],
   ["job-order", [2], ["singleOrdersChecked", "keptOrdersChecked", "cancelled", "timesOut", "quietPauses"]],

@@ -37,5 +37,10 @@ export const accepted: ReadonlyArray<Accepted> = [
       /#(by|byAny|getBy|listBy)$/.test(at) &&
       today === 'throws KvError(reason: "invalid-argument")' &&
       previousStep.events.some((event) => event.startsWith('{type: "search-type-mismatch"'))
+  },
+  {
+    change: "a handler's `send` with its own id follows the rules of any other `send`",
+    example: "queues/zod/0",
+    covers: ({ step }) => step.includes("sends its own id")
   }
 ]

@@ -3,6 +3,7 @@ import type { Database } from "reefkv"
 import type { Application, ApplicationRun } from "../Application.ts"
 import { between, nowOf, sleep } from "../calls.ts"
 import { queueRows } from "../queueRows.ts"
+import { Changes } from "./Changes.ts"
 import { commits, Ledger, outbox, work } from "./Ledger.ts"
 import { Sender } from "./Sender.ts"
 import { leaseMs, timeoutMs, Worker } from "./Worker.ts"
@@ -15,12 +16,14 @@ export const queues: Application = {
   what: "messages with delays, priorities, groups, ids, cancels, failures and dead letters: none is lost, and a job's transaction commits once",
   plan: (run: ApplicationRun) => {
     const ledger = new Ledger(run)
+    const changes = new Changes(run)
     const steps = { ada: 0, bob: 0 }
     const sender = (name: keyof typeof steps) => async (db: Database) => {
       const calls = new Sender(run, ledger, db)
       for (; steps[name] < stepsPerSender; steps[name]++) {
         await calls.step()
         await calls.checkGroups()
+        if (steps[name] % 2 === 1) await changes.change(db)
         if (name === "ada" && steps.ada % 4 === 3) await calls.handleDeadLetters()
         await sleep(between(0, 400))
       }
@@ -29,8 +32,9 @@ export const queues: Application = {
     const worker = async (db: Database): Promise<void> => {
       while (Object.values(steps).some((done) => done < stepsPerSender)) {
         const running = new Worker(run, ledger, db)
+        const copying = changes.consume(db, leaseMs)
         await sleep(between(1_000, 5_000))
-        await running.stop()
+        await Promise.all([running.stop(), copying.stop()])
       }
     }
     return {
@@ -51,6 +55,9 @@ export const queues: Application = {
           await sleep(300)
         }
         await last.stop()
+        const copying = changes.consume(db, leaseMs)
+        await changes.check(db)
+        await copying.stop()
         // Wait, because a handler that has timed out may still be running, and a killed handler keeps its concurrency
         // slot until its lease ends.
         await sleep(timeoutMs + leaseMs)
