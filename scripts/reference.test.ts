@@ -1,4 +1,4 @@
-/** The readers of the source, and the rule of the lists of public names. `reference/generate.ts --check` runs them on the real code. */
+/** The readers of the source, and the rule for public names. `reference/generate.ts --check` runs them on the real code. */
 import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -6,11 +6,12 @@ import { dirname, join } from "node:path"
 import { changesSince, isBreak } from "./changelog.ts"
 import { apiPage } from "./reference/apiPage.ts"
 import { entriesOf } from "./reference/declarations.ts"
+import { commandNames, exportNames, tableNames } from "./reference/manualNames.ts"
 import { table } from "./reference/markdown.ts"
 import { metricsIn } from "./reference/metrics.ts"
-import { exportNames, unannounced } from "./reference/publicNames.ts"
 import { routesIn } from "./reference/routes.ts"
 import { Source } from "./reference/Source.ts"
+import { unannounced } from "./reference/unannounced.ts"
 
 const entriesWith = (files) => {
   const root = mkdtempSync(join(tmpdir(), "reefkv-reference-"))
@@ -24,7 +25,7 @@ const entriesWith = (files) => {
 }
 
 const files = {
-  "index.ts": `export { type Db, start as open } from "./db.ts"\nexport * from "./more.ts"\nexport * as Ns from "./more.ts"`,
+  "index.ts": `export { type Db, start as open } from "./db.ts"\nexport * from "./more.ts"`,
   "more.ts": "export const size: number = 1",
   "db.ts": `
     // Ünïcödé → moves the positions of bytes.
@@ -65,10 +66,10 @@ test("the name of a type stands for its members only if the type itself is gone"
   expect(goneWith("- Breaking: `Db` has changed.", released, ["reefkv Db"])).toEqual(["reefkv Db#close"])
 })
 
-test("exports are found through renames, stars and namespaces, with types and inherited members", () => {
+test("exports are found through renames and stars, with types and inherited members", () => {
   using project = entriesWith(files)
-  const names = ["Db", "Db#name", "Db#close", "open", "size", "Ns", "Ns.size"]
-  expect(exportNames(project.entries)).toEqual(names.map((name) => `reefkv ${name}`))
+  const names = ["Db", "Db#name", "Db#close", "open", "size"]
+  expect(exportNames(apiPage(project.entries))).toEqual(names.map((name) => `reefkv ${name}`))
 })
 
 test("internal entries and private packages are neither listed nor described", () => {
@@ -80,7 +81,7 @@ test("internal entries and private packages are neither listed nor described", (
     "../hidden/package.json": JSON.stringify({ name: "@reefkv/hidden", exports: { ".": "./ours.ts" } }),
     "../hidden/ours.ts": "export const helper: number = 1"
   })
-  expect(exportNames(project.entries)).toEqual(["reefkv/internals size"])
+  expect(exportNames(apiPage(project.entries))).toEqual(["reefkv/internals size"])
   expect(apiPage(project.entries)).not.toContain("helper")
 })
 
@@ -97,7 +98,7 @@ test("the strings of a union and the fields of its objects are public names", ()
     "Change#type=put",
     "Change#type=delete"
   ]
-  expect(new Set(exportNames(project.entries))).toEqual(new Set(names.map((name) => `reefkv ${name}`)))
+  expect(new Set(exportNames(apiPage(project.entries)))).toEqual(new Set(names.map((name) => `reefkv ${name}`)))
 })
 
 test("the page of the API has signatures and docstrings, also of types that are not exported, and no bodies", () => {
@@ -136,6 +137,25 @@ test("the page of the API ends with the helper types, and has each of them once"
     "### Key"
   ])
   expect(page).toContain("Types: [Key](#key), [Given](#given).")
+})
+
+test("commands, flags, settings, routes and metrics are read from their pages", () => {
+  const commands = `## reefkv ctl rows\n\nLists rows. Its other name is \`ls\`.\n\n${table(
+    ["flag", "value", "default"],
+    [["`--format`, `-f`", "`csv`, `jsonl`", "`csv`"]]
+  )}\n${table(["argument"], [["`name`"]])}`
+  expect(commandNames(commands)).toEqual([
+    "reefkv ctl rows",
+    "reefkv ctl ls",
+    ...["--format", "-f", "--format csv", "--format jsonl"].map((flag) => `reefkv ctl rows ${flag}`)
+  ])
+  const section = (heading, name) => `${heading}\n\n${table(["name", "meaning"], [[`\`${name}\``, "`other`"]])}\n\n`
+  const page =
+    section("### node: [log]", "log.format") +
+    section("## A store, at `addr`", "GET /ready") +
+    section("## The scheduler, at `addr`", "reefkv_keys") +
+    section("## Forms of values", "10s")
+  expect(tableNames(page)).toEqual(["node log.format", "store GET /ready", "scheduler reefkv_keys"])
 })
 
 test("routes are read from calls and from objects, with their docstrings", () => {

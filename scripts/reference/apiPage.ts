@@ -162,11 +162,14 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
       helpers.length === 0 ? "" : "The [helper types](#helper-types) of the signatures are at the end of the page.",
       ...chapters.flatMap(({ sections, source, specifier }) => [
         `## Import from ${code(specifier)}`,
-        linksTo(
-          exportsOf(source)
-            .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
-            .flatMap((name) => resolve(source, name).slice(0, 1))
-        ),
+        exportsOf(source)
+          .toSorted((a, b) => (a.toLowerCase() < b.toLowerCase() ? -1 : 1))
+          .flatMap((name) =>
+            resolve(source, name)
+              .slice(0, 1)
+              .map((one) => `[${name === "default" ? one.name : name}](${anchorOf(headingOf(one))})`)
+          )
+          .join(", "),
         ...sections.filter((section) => !isHelperSection(section)).map(textOf)
       ]),
       ...(helpers.length === 0

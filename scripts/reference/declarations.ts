@@ -89,12 +89,9 @@ export const exportsOf = (source: Source): ReadonlyArray<string> => {
       case "ExportAllDeclaration":
         return allOf(item.source.value)
       case "ExportNamedDeclaration":
-        return item.specifiers.flatMap((one) => {
-          if (one.type === "ExportSpecifier") return [(one.exported ?? one.orig).value]
-          if (one.type === "ExportDefaultSpecifier") return [one.exported.value]
-          const from = item.source?.value ?? ""
-          const members = join(dirname(source.path), from).includes("/generated/") ? [] : allOf(from)
-          return [one.name.value, ...members.map((member) => `${one.name.value}.${member}`)]
+        return item.specifiers.map((one) => {
+          if (one.type === "ExportSpecifier") return (one.exported ?? one.orig).value
+          throw new Error(`${source.path}: the reference cannot describe a namespace; export its members instead`)
         })
       default:
         return []
@@ -150,12 +147,6 @@ export const parentsOf = ({ node, source }: Declaration): ReadonlyArray<Declarat
         expression.type === "Identifier" ? resolve(source, expression.value) : []
       )
     : []
-
-/** With inherited ones. */
-export const memberNamesOf = (declaration: Declaration): ReadonlyArray<string> => [
-  ...ownMembersOf(declaration).flatMap((one) => ("key" in one && one.key.type === "Identifier" ? [one.key.value] : [])),
-  ...parentsOf(declaration).flatMap(memberNamesOf)
-]
 
 /** The strings of a union, and the fields of its objects. `type: "put"` gives `#type` and `#type=put`. */
 const variantsIn = (type: TsType | undefined): ReadonlyArray<string> => {

@@ -56,7 +56,7 @@ export const errorsPage = (): string =>
     reasonsTable(collectionErrorReasons)
   ])
 
-export const configurations: ReadonlyArray<readonly [Port | "node", Table]> = [
+const configurations: ReadonlyArray<readonly [Port | "node", Table]> = [
   ["store", storeKeys],
   ["scheduler", schedulerKeys],
   // Its other keys are those of the two.
@@ -111,7 +111,7 @@ export const configurationPage = (): string =>
   ])
 
 /** Leaves out the keys of the configuration, if the command takes them all as flags. Each table has `log.format`. */
-export const ownFlagsOf = (flags: ReadonlyArray<Parameter>): ReadonlyArray<Parameter> =>
+const ownFlagsOf = (flags: ReadonlyArray<Parameter>): ReadonlyArray<Parameter> =>
   flags.some(({ name }) => name === "log.format") ? flags.filter(({ name }) => !name.includes(".")) : flags
 
 const flagRow = ({

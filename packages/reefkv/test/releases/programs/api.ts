@@ -1,6 +1,7 @@
 /** The calls and options that the programs must reach, according to the public names of a checkout. */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { exportNames } from "../../../../../scripts/reference/manualNames.ts"
 
 interface Signature {
   /** The interface of the result. */
@@ -81,8 +82,12 @@ const leftOut: ReadonlyArray<string> = [
 
 /** The names that a checkout offers in the package `reefkv`, such as `queue` and `Table#put`. */
 export const publicNamesOf = (checkout: string): ReadonlySet<string> => {
-  const text = readFileSync(join(checkout, "scripts/publicNames/exports.txt"), "utf8")
-  return new Set(text.match(/(?<=^reefkv ).+/gm))
+  const text = readFileSync(join(checkout, "docs/reference/api.md"), "utf8")
+  return new Set(
+    exportNames(text)
+      .join("\n")
+      .match(/(?<=^reefkv ).+/gm)
+  )
 }
 
 /** The functions, and the members of the interfaces that a program can get from them or pass to them. */
