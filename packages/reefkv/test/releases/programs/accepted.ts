@@ -42,5 +42,10 @@ export const accepted: ReadonlyArray<Accepted> = [
     change: "a handler's `send` with its own id follows the rules of any other `send`",
     example: "queues/zod/0",
     covers: ({ step }) => step.includes("sends its own id")
+  },
+  {
+    change: "a lock's `token` is always a timestamp",
+    example: "counters/unchecked/0",
+    covers: ({ at, previous, today }) => at === "Database#lock" && /^\d+n$/.test(previous) && today === "<timestamp>"
   }
 ]

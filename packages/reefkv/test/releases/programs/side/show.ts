@@ -42,6 +42,8 @@ export const show = (value: unknown, parents: ReadonlyArray<unknown> = []): stri
   if (value instanceof Uint8Array) return `${value.constructor.name}(${value.toHex()})`
   if (value instanceof AbortSignal) return `AbortSignal(${value.aborted})`
   if ("~standard" in value) return "<schema>"
+  // The other fields of a queue's definition are not public, or differ between releases.
+  if ("messages" in value && "migrations" in value && "name" in value) return `<queue ${value.name}>`
   const inner = (part: unknown) => show(part, [...parents, value])
   if (Array.isArray(value)) return `[${value.map(inner).join(", ")}]`
   if (value instanceof Map || value instanceof Set) return `${value.constructor.name}${inner([...value])}`
