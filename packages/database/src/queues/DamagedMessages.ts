@@ -5,8 +5,6 @@
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import {
-  decodeRow,
-  decodeValue,
   join,
   type Message,
   messageId,
@@ -24,6 +22,7 @@ import { errorIn, KvError } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { errorText } from "./failureDetails.ts"
+import { isMessage } from "./isMessage.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import { type Messages, messageLimits } from "./queue.ts"
@@ -33,14 +32,6 @@ export const damagedText = "the stored message is damaged"
 /** The minimum time after a fruitless search before the next search, because each search reads the whole queue. */
 const searchAgainMs = 60_000
 const pageRows = 256
-
-export const isMessage = (bytes: Uint8Array): boolean => {
-  try {
-    return typeof (decodeValue(decodeRow(bytes).encoded) as Message).attempts === "number"
-  } catch {
-    return false
-  }
-}
 
 /**
  * Reads the values. If any value fails its checksum, returns empty bytes for all keys, so that each of them is treated

@@ -262,7 +262,7 @@ async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state:
 }
 
 async function* pagesOfGroup({ store }: QueueHost, { name }: Messages, group: string, nowMs: number): Pages {
-  for (const search = new GroupSearch(name, group); !search.isDone; ) {
+  for (const search = new GroupSearch(name, group); !search.isDone;) {
     const page = await readPlan(store.snapshot(), search.nextPage(nowMs))
     yield page.flatMap(({ position, state }) => {
       const key = queueKeyIn(name, position)

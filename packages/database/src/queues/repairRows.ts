@@ -9,7 +9,7 @@
  * again and writes them, so it conflicts with any consumer, sender or other repair that changes them meanwhile. The
  * repair stores no progress: after a crash it starts again, and a healthy row is only read.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { yieldToEventLoop } from "@reefkv/client/internal"
 import {
   decodeRow,
@@ -25,11 +25,12 @@ import {
   serialOf,
   unpackKey
 } from "@reefkv/format/internal"
+import type { Background } from "../background/Background.ts"
+import type { Shapes } from "../collections/shapes/shapes.ts"
 import { PageSize } from "../store/PageSize.ts"
-import { isMessage } from "./DamagedMessages.ts"
-import type { QueueHost } from "./QueueHost.ts"
+import { isMessage } from "./isMessage.ts"
 import { claimOf, isLinked, isSame, QueueRows } from "./QueueRows.ts"
-import { innerTransaction, type Messages } from "./queue.ts"
+import { innerTransaction, type Messages, type Transact } from "./queue.ts"
 
 /** The most rows that are checked together, and the most that one transaction corrects. */
 const checkedMax = 256
@@ -133,7 +134,13 @@ const faultsIn = async (step: Step, page: ReadonlyArray<Row>, read: Read): Promi
   return [...new Set(unmet.map(({ row }) => row))]
 }
 
-export type RepairHost = Pick<QueueHost, "background" | "shapes" | "store" | "write">
+/** The part of `QueueHost` that a repair uses. */
+export interface RepairHost {
+  readonly store: ByteStore
+  readonly shapes: Shapes
+  readonly background: Background
+  readonly write: Transact
+}
 
 const runStep = async ({ background, store, write }: RepairHost, messages: Messages, step: Step): Promise<void> => {
   const head = rowsOf(messages.name)
