@@ -40,7 +40,7 @@ export const accepted: ReadonlyArray<Accepted> = [
   },
   {
     change: "a handler's `send` with its own id follows the rules of any other `send`",
-    example: "queues/zod/0",
+    example: "queues/unchecked/22",
     covers: ({ step }) => step.includes("sends its own id")
   },
   {
