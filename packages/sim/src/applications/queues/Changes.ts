@@ -49,7 +49,7 @@ export class Changes {
     const lease = `${leaseMs}ms` as const
     return db
       .in(changed)
-      .consume(copy, { attempts: 100, backoff: () => "1500ms", concurrency: 4, lease, stopTimeout: "100ms" })
+      .consume(copy, { attempts: 100, backoff: () => "3s", concurrency: 4, lease, stopTimeout: "100ms" })
   }
 
   /** Must be called after the last change, while a consumer runs. */
