@@ -80,6 +80,15 @@ test("subclasses, instances and values of other realms keep their content", asyn
   ])
 })
 
+/** Lists the entries of each Map in order. Bun finds a Map with two equal keys, such as `[]`, different from its copy. */
+const withEntries = (value) => {
+  if (value instanceof Map) return { [Symbol.for("Map")]: [...value].map(withEntries) }
+  if (value instanceof Set) return { [Symbol.for("Set")]: [...value].map(withEntries) }
+  if (Array.isArray(value)) return value.map(withEntries)
+  if (value === null || typeof value !== "object" || Object.getPrototypeOf(value) !== Object.prototype) return value
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, withEntries(part)]))
+}
+
 test("random values are read back or refused", async () => {
   const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true }
   const isKept = (value: unknown) => {
@@ -90,7 +99,7 @@ test("random values are read back or refused", async () => {
       return expect(String(error)).toMatch(/__proto__|milliseconds/)
     }
     // For Bun.deepEquals two invalid dates differ.
-    expect(isDeepStrictEqual(decodeValue(bytes), value) || value).toBe(true)
+    expect(isDeepStrictEqual(withEntries(decodeValue(bytes)), withEntries(value)) || value).toBe(true)
   }
   const values = fc.anything({ ...kinds, stringUnit: "binary" })
   await fc.assert(fc.property(values, isKept), { numRuns: 500 })
