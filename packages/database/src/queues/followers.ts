@@ -54,8 +54,16 @@ const remove = async (rows: QueueRows, stored: Stored | undefined): Promise<void
   await rows.forget([stored], "dropped")
 }
 
-/** `sender` is the message whose job calls `again`. Deletes the message whose place such a successor takes. */
-export const admit = async (rows: QueueRows, id: string, sender: Serial | undefined): Promise<Admission> => {
+/**
+ * `sender` is the message whose job makes the call. The call sends a successor if that message has the id, and always
+ * if it is `job.again`. Deletes the message whose place the successor takes.
+ */
+export const admit = async (
+  rows: QueueRows,
+  id: string,
+  sender: Serial | undefined,
+  isAgain: boolean
+): Promise<Admission> => {
   const claim = await rows.claims.get(...queueKeys.id(id))
   if (claim === undefined) return { type: "add" }
   if (sender !== undefined && isSame(claim.serial, sender)) {
@@ -69,7 +77,7 @@ export const admit = async (rows: QueueRows, id: string, sender: Serial | undefi
   if (holder === undefined) return { type: "add" }
   const follower = await followerOf(rows, claim)
   const follow: Admission = { type: "follow", claim, notBeforeMs: dueAfter(holder, nowMs) }
-  if (sender === undefined) {
+  if (sender === undefined || !isAgain) {
     if (claim.keepMs !== undefined) return { type: "drop" }
     const waiting = follower ?? (mayBeRunning(holder) ? undefined : holder)
     return waiting === undefined ? follow : { type: "drop", waiting }

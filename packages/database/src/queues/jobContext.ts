@@ -1,13 +1,17 @@
 /**
- * Lets a call find the job whose handler has made it, so that the transactions of a job that has timed out are aborted.
- * Otherwise they would keep their locks, and the next attempt and other jobs would wait for those locks until they time
- * out too.
+ * Lets a call find the job whose handler has made it. This has two purposes:
+ *
+ * - The transactions of a job that has timed out are aborted. Otherwise they would keep their locks, and the next
+ *   attempt and other jobs would wait for those locks until they time out too.
+ * - A handler's `send` with its job's id sends the successor, which neither `keepId` nor another send may displace.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
+import type { Serial } from "@reefkv/format/internal"
 
 export interface CallingJob {
+  readonly serial: Serial
   /** Aborted when the job times out. */
-  readonly timedOut: AbortSignal
+  readonly timedOut: AbortSignal | undefined
 }
 
 interface Shared {
@@ -17,7 +21,7 @@ interface Shared {
 
 /**
  * The context is kept on the global object, because a handler can call a database that another copy of the package has
- * opened. Increase the number whenever a copy of 0.13 could misread `CallingJob`.
+ * opened. Increase the number whenever `CallingJob` changes.
  */
 const key = Symbol.for("reefkv/callingJob/1")
 const holder: typeof globalThis & { [key]?: Shared } = globalThis
@@ -41,6 +45,8 @@ export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
     return context === undefined || context.getStore() === job ? body(tx) : context.run(job, body, tx)
   }
 }
+
+export const callingJobSerial = (): Serial | undefined => shared.context?.getStore()?.serial
 
 /**
  * Returns the timeout signal of the calling job. Returns undefined once the job has timed out, so that its handler can

@@ -266,3 +266,28 @@ test("a send with the id of a schedule's delayed successor follows that job, and
   await pause(21_000)
   expect(log).toEqual(["tick", "step", "kept", "tick"])
 })
+
+test("a handler's send with its own id takes the place of a kept message", async () => {
+  const { log } = logged(async ({ id }) => {
+    await pause(200)
+    await start().jobs.send("successor", { id, delay: "1s" })
+  })
+  await sendDuring()
+  await pause(60_000)
+  expect(log).toEqual(["first", "end", "successor"])
+})
+
+test("a handler's send with the id of another running job is an ordinary send", async () => {
+  const { jobs } = start()
+  const log = []
+  const handle = async ({ value }) => {
+    log.push(value)
+    if (value === "first") await pause(500)
+    if (value === "other") await jobs.send("from other", { id: "x" })
+  }
+  jobs.consume(handle, { concurrency: 5 })
+  await sendDuring()
+  await jobs.send("other", { id: "y" })
+  await pause(60_000)
+  expect(log).toEqual(["first", "other", "second"])
+})

@@ -162,12 +162,11 @@ test.each(["send", "send and done", "done and send", "keepId", "a generated id"]
     const got = []
     const keep = how === "keepId" ? { keepId: "1s" } : {}
     await jobs.send("1", how === "a generated id" ? {} : { id: "poll", ...keep })
-    jobs.consume(async ({ again, done, id, value }) => {
+    jobs.consume(async ({ done, id, value }) => {
       if (got.push(value) === 3) return
       const next = (to) => to.in(work).send(`${got.length + 1}`, { id, delay: "1s", ...keep })
       if (how === "send and done") await db.transaction((tx) => next(tx).then(() => done(tx)))
-      else if (how === "keepId") await again(`${got.length + 1}`, { delay: "1s" })
-      else if (how === "done and send") await db.transaction((tx) => done(tx).then(() => next(tx)))
+      else if (how === "done and send" || how === "keepId") await db.transaction((tx) => done(tx).then(() => next(tx)))
       else await next(db)
       await jobs.send("duplicate", { id })
     })
@@ -179,10 +178,10 @@ test.each(["send", "send and done", "done and send", "keepId", "a generated id"]
 test.each([
   ["inherits", {}, 1],
   ["replaces", { keepId: "1s" }, 2]
-])("a successor %s keepId", async (_, keep, expected) => {
+])("a job that sends its own id again %s keepId", async (_, keep, expected) => {
   const { jobs } = start()
   let hooks = 0
-  jobs.consume(({ again, value }) => value === "hook" && ++hooks && again("poll", { delay: "1s", ...keep }))
+  jobs.consume(({ id, value }) => value === "hook" && ++hooks && jobs.send("poll", { id, delay: "1s", ...keep }))
   for (const _ of ["first", "duplicate"]) {
     await jobs.send("hook", { id: "x", keepId: "1h" })
     await pause(5_000)
@@ -208,8 +207,8 @@ test.each([
 ])("cancel ends a job that has sent its id again and then failed: %s %j", async (delay, options, delayed) => {
   const { jobs } = start()
   const id = await jobs.send("first", options)
-  const handle = async ({ again, value }) => {
-    if (value === "first") await again("next", { delay }).then(() => Promise.reject("no"))
+  const handle = async ({ value }) => {
+    if (value === "first") await jobs.send("next", { id, delay }).then(() => Promise.reject("no"))
   }
   jobs.consume(handle, { retry: "10s" })
   await pause(15_000)

@@ -135,8 +135,8 @@ export const inJobs: MutantsByName = {
     what: "the message that a job sends with its own id is dropped as a duplicate",
     workload: "tenants",
     in: "admit",
-    from: "mayBeRunning(holder) ? undefined : holder",
-    to: "holder"
+    from: '{ type: "add", inherited: { ...claim, earlier } }',
+    to: '{ type: "drop" }'
   },
   "group-limit-per-process": {
     what: "a consumer counts only its own jobs of a group",

@@ -39,11 +39,6 @@ export const accepted: ReadonlyArray<Accepted> = [
       previousStep.events.some((event) => event.startsWith('{type: "search-type-mismatch"'))
   },
   {
-    change: "a handler's `send` with its own id follows the rules of any other `send`",
-    example: "queues/unchecked/22",
-    covers: ({ step }) => step.includes("sends its own id")
-  },
-  {
     change: "a lock's `token` is always a timestamp",
     example: "counters/unchecked/0",
     covers: ({ at, previous, today }) => at === "Database#lock" && /^\d+n$/.test(previous) && today === "<timestamp>"
