@@ -127,3 +127,9 @@ test("SQL refuses a later format", async () => {
   const count = async () => await sql`select count(*) from users`
   await expect(count()).rejects.toThrow(refusal)
 })
+
+test.each([0, 3, "1", null])("the version %j is unknown too", async (version) => {
+  await using world = await written()
+  await changeShape(world.store, "users", (shape) => ({ ...shape, version }))
+  await expect(calls.get(world.process())).rejects.toThrow("knows only version 1")
+})

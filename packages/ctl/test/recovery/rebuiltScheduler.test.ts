@@ -86,3 +86,15 @@ test.each([
   expect(await recover({ ids: [4, 5], ...flags })).toEqual(refused("may be intact on stores that have not joined"))
   expect((await recover({ ids: [4, 5], ...flags, confirmsStores: true })).changes).toContain("bury 4")
 })
+
+test("keys that lose their replica during the recovery need the confirmation too", async () => {
+  const fields = { end_key: "" }
+  const { access, recover } = clusterOf({ fields })
+  const { buryStore } = access
+  access.buryStore = (id) => {
+    fields.end_key = "6D"
+    return buryStore(id)
+  }
+  const outcome = await recover({ ids: [4, 5], createsEmpty: true })
+  expect(outcome).toEqual({ ...refused("may be intact on stores that have not joined"), changes: ["bury 4", "bury 5"] })
+})

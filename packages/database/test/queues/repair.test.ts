@@ -1,6 +1,7 @@
 /** A consumer of 0.3 moved and deleted a message, copied its fields, and knew no other rows. These tests write as it did. */
 import { expect, test } from "bun:test"
-import { queueKeys } from "@reefkv/format/internal"
+import { restoreChecks } from "@reefkv/client/internal"
+import { queueKeys, serialOf } from "@reefkv/format/internal"
 import { readShape, updateShape } from "../../src/collections/shapes/storedShape.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
@@ -277,4 +278,80 @@ test("a damaged message does not stop the repair", async () => {
   await db.in(work.messages).put(key, "no message")
   await unmark()
   expect([await jobs.discard("y"), await isMarked(), await rows()]).toEqual([false, true, ["id:x", "place", "waiting"]])
+})
+
+const firstRow = async (kind: string) => {
+  const table = start().db.in(work.messages)
+  const [row] = await table.list({ prefix: [kind] }).toArray()
+  return row
+}
+
+test("a message that an older release has resent does not take the id of a later message", async () => {
+  const { db, jobs } = start()
+  await jobs.send("resent", { id: "x" })
+  const resent = await firstRow("waiting")
+  await jobs.cancel("x")
+  await jobs.send("later", { id: "x", delay: "1h" })
+  await db.in(work.messages).put(...resent)
+  await unmark()
+  await jobs.discard("unknown")
+  expect([await jobs.cancel("x"), await jobs.counts()]).toEqual([true, { ...none, waiting: 1 }])
+})
+
+test("an ended message does not keep an id that an unfinished message shares", async () => {
+  const { db, jobs } = start()
+  const table = db.in(work.messages)
+  await jobs.send("unfinished", { id: "x", delay: "1h" })
+  const serial = serialOf((await firstRow("waiting"))[0])
+  await table.delete(...queueKeys.id("x"))
+  await jobs.send("successor", { id: "x", keepId: "1h" })
+  await table.put(queueKeys.id("x"), { ...(await table.get(...queueKeys.id("x"))), earlier: [serial] })
+  await older()
+  await unmark()
+  await jobs.discard("unknown")
+  expect([await jobs.cancel("x"), await jobs.counts()]).toEqual([true, none])
+})
+
+test("a row that has become right since the scan is not corrected", async () => {
+  const { db, jobs } = start()
+  await jobs.send("a", { id: "x" })
+  await older(() => ["dead", 0], { error: "no" })
+  await jobs.cancel("x")
+  const letter = await firstRow("dead")
+  await db.in(work.messages).delete(...letter[0])
+  await unmark()
+  const snapshot = (options) => {
+    const real = world().store.snapshot(options)
+    const getMany = (keys) => real.getMany(keys).finally(() => db.in(work.messages).put(...letter))
+    return options?.timestamp === undefined ? real : { scan: (range) => real.scan(range), getMany }
+  }
+  await world().process({}, { snapshot }).in(work).discard("unknown")
+  expect(await rows()).toEqual(["dead", "dead:x"])
+})
+
+test("a queue is not repaired while its database is being restored", async () => {
+  await start().jobs.send("a")
+  await unmark()
+  const txnClient = { watch: () => {} }
+  restoreChecks.set(txnClient.watch, async () => true)
+  const outcome = await world().process({}, { txnClient }).in(work).discard("unknown").catch(String)
+  expect([outcome, await isMarked()]).toEqual([expect.stringContaining("is not finished"), false])
+})
+
+test("a consumer retries a repair that has failed", async () => {
+  await start().jobs.send("a", { delay: "1h" })
+  await unmark()
+  let isBroken = true
+  const snapshot = (options) => {
+    if (isBroken && options?.timestamp !== undefined) throw new Error("no")
+    return world().store.snapshot(options)
+  }
+  const db = world().process({ onEvent: () => {} }, { snapshot })
+  const consumer = db.in(work).consume(() => {})
+  await pause(1_000)
+  expect(await isMarked()).toBe(false)
+  isBroken = false
+  await pause(11_000)
+  expect(await isMarked()).toBe(true)
+  await consumer.stop()
 })
