@@ -40,6 +40,8 @@ const calls = {
   delete: (db) => db.in(users).delete([1]),
   clear: (db) => db.in(users).clear(),
   transaction: (db) => db.transaction((tx) => tx.in(users).patch([1], { mail: "eve" })),
+  upgrade: (db) => db.upgrade(users),
+  downgrade: (db) => db.downgrade(users, { migrations: 0 }),
   indexed: (db) => db.indexed(users),
   dropIndex: (db) => db.dropIndex(collection("users", { key: [Number], value: unchecked() }), "mail"),
   checkIndexes: (db) => db.checkIndexes(users, { repair: true }),
