@@ -6,7 +6,7 @@ import { dirname, join } from "node:path"
 import { changesSince, isBreak } from "./changelog.ts"
 import { apiPage } from "./reference/apiPage.ts"
 import { entriesOf } from "./reference/declarations.ts"
-import { commandNames, exportNames, tableNames } from "./reference/manualNames.ts"
+import { commandNames, engineNames, exportNames, tableNames } from "./reference/manualNames.ts"
 import { table } from "./reference/markdown.ts"
 import { metricsIn } from "./reference/metrics.ts"
 import { routesIn } from "./reference/routes.ts"
@@ -57,6 +57,9 @@ test.each([
   expect(goneWith("", [name], present)).toEqual([name])
   expect(goneWith(`- Breaking: ${named} is gone.`, [name], present)).toEqual([])
   expect(goneWith(`- Breaking: ${others} are gone.`, [name], present)).toEqual([name])
+  expect(goneWith(`- Breaking: ${named} refuses more. \`old\` is gone, so use ${named}.`, [name], present)).toEqual([
+    name
+  ])
   expect(goneWith(`- Fixed: ${named} is gone.`, [name], present)).toEqual([name])
 })
 
@@ -156,6 +159,12 @@ test("commands, flags, settings, routes and metrics are read from their pages", 
     section("## The scheduler, at `addr`", "reefkv_keys") +
     section("## Forms of values", "10s")
   expect(tableNames(page)).toEqual(["node log.format", "store GET /ready", "scheduler reefkv_keys"])
+})
+
+test("the names of the engine package are those that its README shows, also as files", () => {
+  const readme =
+    "It defines `Engine`. Read `src/testing/engineConformance.ts`, `test/model.test.ts` and the `lock` family."
+  expect(engineNames(readme)).toEqual(["@reefkv/engine Engine", "@reefkv/engine engineConformance"])
 })
 
 test("routes are read from calls and from objects, with their docstrings", () => {

@@ -69,3 +69,9 @@ export const tableNames = (page: string): ReadonlyArray<string> =>
       allOf(text, /^\| `(.*?)` \|/gm).map((name) => `${process} ${name}`)
     )
   )
+
+/** The types and test suites that the README of `@reefkv/engine` shows to the authors of engines. */
+export const engineNames = (readme: string): ReadonlyArray<string> =>
+  [...allOf(readme, /`([A-Z]\w+)`/g), ...allOf(readme, /`src\/testing\/(\w+)\.ts`/g)].map(
+    (name) => `@reefkv/engine ${name}`
+  )

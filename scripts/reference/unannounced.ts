@@ -15,8 +15,9 @@ const mentionOf = (name: string): RegExp => {
 }
 
 /**
- * Returns the released names that are gone, unless one of the `breaks` has the name in backticks. The name of a removed type,
- * entry or command also stands for its members and flags.
+ * Returns the released names that are gone, unless one of the `breaks` says so: "`a` and `b` are gone". Other mentions do not
+ * count, because a line also names what to use instead. The name of a removed type, entry or command also stands for its
+ * members and flags.
  */
 export const unannounced = (
   released: ReadonlyArray<string>,
@@ -24,7 +25,9 @@ export const unannounced = (
   breaks: ReadonlyArray<string>
 ): ReadonlyArray<string> => {
   const existing = new Set(present.flatMap(withOwners))
-  const quoted = breaks.flatMap((line) => line.match(/`[^`]+`/g) ?? [])
+  const quoted = breaks
+    .flatMap((line) => line.split(". "))
+    .flatMap((sentence) => /.* (?:is|are) gone\b/.exec(sentence)?.[0].match(/`[^`]+`/g) ?? [])
   const isAnnounced = (name: string) => !existing.has(name) && quoted.some((text) => mentionOf(name).test(text))
   return released.filter((name) => !present.includes(name) && !withOwners(name).some(isAnnounced))
 }
