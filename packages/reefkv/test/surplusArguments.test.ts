@@ -105,7 +105,10 @@ const subjects = {
   table: [(use) => use(db.in(users)), () => ({ ...table(), watch: [{}] })],
   "table of tx": [(use) => db.transaction((tx) => use(tx.in(users))), table],
   "table of a snapshot": [(use) => use(db.snapshot().in(users)), () => tableReads],
-  list: [(use) => use(db.in(users).list()), () => ({ ...listReads, delete: [], patch: [{ age: 1 }], update: [same] })],
+  list: [
+    (use) => use(db.in(users).list()),
+    () => ({ ...listReads, delete: [], patch: [{ age: 1 }, {}], update: [same, {}] })
+  ],
   "list of find": [(use) => use(db.in(users).find({})), () => ({ ...listReads, explain: [{}] })],
   "list of counters": [(use) => use(db.counters()), () => ({ keys: [], page: [], toArray: [], values: [] })],
   queue: [
