@@ -35,7 +35,9 @@ test("an error in a describe body is reported beside a failed test", () => {
     const script = `import { finish, runTests } from "./runTests.ts"
       finish([await runTests([${JSON.stringify(file)}], { findsStrayErrors: true })])`
     const { stderr, stdout } = Bun.spawnSync([process.execPath, "-e", script], { cwd: import.meta.dir })
-    expect(stdout.toString()).toMatch(/fails: a\nfailed: .* outside of any test\n.*\n0 passed, 2 failed\n$/)
+    expect(stdout.toString()).toMatch(
+      /\(unhandled error\): b\n.*fails: a\nfailed: .* outside of any test\n.*\n0 passed, 3 failed\n$/
+    )
     expect(stderr.toString()).toContain("Unhandled error between tests")
   } finally {
     rmSync(folder, { recursive: true })

@@ -6,9 +6,9 @@ import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { rangesAround } from "../../../src/txn/retries/reservedRanges.ts"
 import { bytes, text } from "../scriptedStores.ts"
 
-test("a few ranges cover every key and range that was read", () => {
+test("a few ranges cover every key and range that was read", async () => {
   const key = fc.uint8Array({ maxLength: 3, max: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key, { maxLength: 80, size: "max" }), fc.array(key, { maxLength: 3 }), (keys, prefixes) => {
       const reads = new ReadSet()
       for (const one of keys) reads.addKey(one, undefined)
