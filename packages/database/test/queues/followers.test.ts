@@ -113,6 +113,22 @@ test("a send after a lost lease is kept, because the handler's late success dele
   expect(log).toEqual(["first", "end", "second"])
 })
 
+test("a send after a lost lease is kept even if a later attempt has postponed the message", async () => {
+  let isCutOff = false
+  const transaction = (body, options) =>
+    isCutOff ? Promise.reject(new Error("cut off")) : world().store.transaction(body, options)
+  const { jobs } = start()
+  await jobs.send("first", { id: "x" })
+  logged(() => pause(10_000), { concurrency: 1 }, { jobs: world().process({}, { transaction }).in(work) })
+  await pause(50)
+  isCutOff = true
+  const { log } = logged((job) => job.postpone("10s"))
+  await pause(5_000)
+  expect(log).toEqual(["first", "end"])
+  await jobs.send("second", { id: "x" })
+  expect(await jobs.counts()).toEqual({ ...none, delayed: 2 })
+})
+
 test("the kept message has its own delay, which runNow ends without an overlap", async () => {
   const { log } = logged(() => pause(5_000))
   const jobs = await sendDuring({}, { delay: "1h" })
@@ -171,6 +187,7 @@ test("again after done is not dropped if the kept message has started in between
     await db.transaction(job.done)
     await pause(50)
     await job.again("next")
+    await job.again("fork")
   }
   jobs.consume(handle, { concurrency: 5 })
   await sendDuring()

@@ -255,6 +255,23 @@ describe.each(["in memory", "on a cluster"])("%s", (where) => {
     expect(await db.in(rows).get(2)).toEqual({ kind })
   })
 
+  test("a task's write is never committed, however shortly after the function's return it starts", async () => {
+    // The function's return is noticed only after one microtask.
+    for (let microtasks = 2; microtasks < 16; microtasks++) {
+      const key = `late/${microtasks}`
+      const task = async (tx) => {
+        for (let i = 0; i < microtasks; i++) await undefined
+        tx.put(`${key}/first`, "v")
+        await Bun.sleep(1)
+        tx.put(`${key}/second`, "v")
+      }
+      const tasks: Array<Promise<unknown>> = []
+      await db.raw.transaction((tx) => void tasks.push(task(tx).catch(() => {}))).catch(() => {})
+      await Promise.all(tasks)
+    }
+    expect(await db.raw.snapshot().scan({ prefix: "late/" }).toArray()).toEqual([])
+  })
+
   test("a write after the commit fails, and says that the transaction went on without it", async () => {
     const rows = newRows()
     const { tx } = await db.transaction((tx) => ({ tx }))

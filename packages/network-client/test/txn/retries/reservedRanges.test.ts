@@ -3,7 +3,7 @@ import { keyInRange } from "@reefkv/wire"
 import { RESERVED_RANGES_MAX } from "@reefkv/wire/internal"
 import * as fc from "fast-check"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
-import { rangesAround } from "../../../src/txn/retries/reservedRanges.ts"
+import { keysPerRegion, rangesAround } from "../../../src/txn/retries/reservedRanges.ts"
 import { bytes, text } from "../scriptedStores.ts"
 
 test("a few ranges cover every key and range that was read", async () => {
@@ -29,4 +29,12 @@ test("the gap between two collections stays free", () => {
   for (let i = 10; i < 99; i++) for (const name of ["orders", "users"]) reads.addKey(bytes(`${name}/${i}`), undefined)
   const names = rangesAround(reads).map(({ end, start }) => [text(start)[0], text(end)[0]].join(""))
   expect(new Set(names)).toEqual(new Set(["oo", "uu"]))
+})
+
+test("a range that spans regions gets a key to lock in each of them", () => {
+  const regions = ["f", "m", "t", ""].map((end) => ({ end: bytes(end) }))
+  const cache = { locate: (key) => regions.find(({ end }) => end.length === 0 || text(key) < text(end)) }
+  const ranges = ["ab", "ct", "ux"].map(([start, end]) => ({ start: bytes(start), end: bytes(end) }))
+  const keysFor = (lost: string) => keysPerRegion(cache, ranges, bytes(lost)).map(text)
+  expect(["a", "g", "v"].map(keysFor)).toEqual([[], ["c", "f", "m"], []])
 })
