@@ -48,47 +48,57 @@ export const originOf = (chunks: Chunks, chunk: Chunk, local: string): Origin | 
 const codecDeclaration =
   /^var [\w$]+ = \{\s+name: "[\w.]+",\s+create: [\w$]+,\s+encode: ([\w$]+),\s+decode: ([\w$]+)\s+\};$/
 
-/** The names of the two functions that a codec needs only for bytes. Undefined if the statement is no codec. */
-export const byteFunctionsOf = (text: string): readonly [encode: string, decode: string] | undefined => {
+/** The two methods that a codec needs only for bytes. */
+const byteMethods = ["encode", "decode"] as const
+type ByteMethod = (typeof byteMethods)[number]
+
+/** The name of the function of each byte method. Empty if the statement is no codec. */
+const byteFunctionsOf = (text: string): Map<ByteMethod, string> => {
   const [, encode, decode] = codecDeclaration.exec(text) ?? []
-  return encode === undefined || decode === undefined ? undefined : [encode, decode]
+  if (encode === undefined || decode === undefined) return new Map()
+  return new Map<ByteMethod, string>().set("encode", encode).set("decode", decode)
 }
 
 /** Another name for a value. Its users decide whether a codec needs bytes. */
 const aliasDeclaration = /^var [\w$]+ = ([\w$]+);$/
 
-/** An embedded store passes its requests as objects. So a codec that only creates them, or stands in a method, needs no bytes. */
-const needsBytes = (text: string, codec: string): boolean => {
+/**
+ * An embedded store passes its requests as objects. So a codec that only creates them, or stands in a method, needs no bytes.
+ * The functions `encode` and `decode` of `@reefkv/wire` call only the method of their name. Any other use needs both methods.
+ */
+const byteMethodsUsed = (text: string, codec: string): ReadonlyArray<ByteMethod> => {
   const isMethod = /^var [\w$]+ = \{\s+name: "\w+",\s+path: "[\w./]+",\s+request: /.test(text)
-  if (isMethod || aliasDeclaration.test(text)) return false
-  return new RegExp(`(?<![\\w$])${codec.replaceAll("$", "\\$")}(?![\\w$]|\\.create\\()`).test(text)
+  if (isMethod || aliasDeclaration.test(text)) return []
+  const call = "(?:(?<![\\w$.])(encode|decode)\\d*\\()?"
+  const name = `(?<![\\w$])${codec.replaceAll("$", "\\$")}(?![\\w$]|\\.create\\()`
+  const called = Array.from(text.matchAll(new RegExp(call + name, "g")), ([, method]) => method)
+  return byteMethods.filter((method) => called.includes(method) || called.includes(undefined))
 }
 
 export interface Needed {
   readonly statements: ReadonlySet<Statement>
-  /** The needed codecs whose `encode` and `decode` are not needed. */
-  readonly withoutBytes: ReadonlySet<Statement>
+  /** For each needed statement, the methods of its codec that are not needed, with the names of their functions. */
+  readonly leftOut: ReadonlyMap<Statement, ReadonlyMap<ByteMethod, string>>
 }
 
 /** All exports of the `roots` are needed. */
 export const neededAtStart = (chunks: Chunks, roots: ReadonlyArray<Chunk>): Needed => {
-  const statements = new Set<Statement>()
-  const withoutBytes = new Set<Statement>()
+  const leftOut = new Map<Statement, Map<ByteMethod, string>>()
   const due: Array<readonly [Chunk, Statement]> = []
-  const need = (chunk: Chunk, statement: Statement, hasBytes: boolean): void => {
-    const gainsBytes = hasBytes && withoutBytes.delete(statement)
-    if (statements.has(statement) && !gainsBytes) return
-    if (!hasBytes) withoutBytes.add(statement)
-    statements.add(statement)
-    due.push([chunk, statement])
+  const need = (chunk: Chunk, statement: Statement, methods = (): ReadonlyArray<ByteMethod> => byteMethods): void => {
+    const known = leftOut.get(statement)
+    const unused = known ?? byteFunctionsOf(statementCode(chunk, statement))
+    leftOut.set(statement, unused)
+    const before = unused.size
+    if (before > 0) for (const method of methods()) unused.delete(method)
+    if (known === undefined || unused.size < before) due.push([chunk, statement])
   }
-  const use = (chunk: Chunk, local: string, hasBytes: () => boolean): void => {
+  const use = (chunk: Chunk, local: string, methods?: () => ReadonlyArray<ByteMethod>): void => {
     const origin = originOf(chunks, chunk, local)
     if (origin === undefined) return
-    const text = statementCode(origin.chunk, origin.statement)
-    const aliased = aliasDeclaration.exec(text)?.[1]
-    if (aliased !== undefined) use(origin.chunk, aliased, hasBytes)
-    need(origin.chunk, origin.statement, byteFunctionsOf(text) === undefined || hasBytes())
+    const aliased = aliasDeclaration.exec(statementCode(origin.chunk, origin.statement))?.[1]
+    if (aliased !== undefined) use(origin.chunk, aliased, methods)
+    need(origin.chunk, origin.statement, methods)
   }
 
   /** The statements that change a variable or fill a namespace. They must stay in the module of its declaration. */
@@ -99,22 +109,22 @@ export const neededAtStart = (chunks: Chunks, roots: ReadonlyArray<Chunk>): Need
   )) {
     for (const statement of chunk.statements) {
       const namespace = /^__export\(([\w$]+),/.exec(statementCode(chunk, statement))?.[1]
-      if (statement.declares.length === 0 && namespace === undefined) need(chunk, statement, true)
+      if (statement.declares.length === 0 && namespace === undefined) need(chunk, statement)
       for (const name of namespace === undefined ? statement.assigns : [namespace]) {
         const changed = chunk.declarations.get(name)
         if (changed !== undefined) changers.set(changed, [...(changers.get(changed) ?? []), statement])
       }
     }
   }
-  for (const root of roots) for (const local of root.exports.values()) use(root, local, () => true)
+  for (const root of roots) for (const local of root.exports.values()) use(root, local)
   for (const [chunk, statement] of due) {
     const text = statementCode(chunk, statement)
-    const leftOut: ReadonlyArray<string> = (withoutBytes.has(statement) && byteFunctionsOf(text)) || []
+    const unused = [...(leftOut.get(statement)?.values() ?? [])]
     for (const local of statement.uses) {
-      if (!leftOut.includes(local) && !statement.declares.includes(local))
-        use(chunk, local, () => needsBytes(text, local))
+      if (!unused.includes(local) && !statement.declares.includes(local))
+        use(chunk, local, () => byteMethodsUsed(text, local))
     }
-    for (const changer of changers.get(statement) ?? []) need(chunk, changer, true)
+    for (const changer of changers.get(statement) ?? []) need(chunk, changer)
   }
-  return { statements, withoutBytes }
+  return { statements: new Set(leftOut.keys()), leftOut }
 }

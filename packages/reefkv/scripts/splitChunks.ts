@@ -5,20 +5,12 @@
  *                chunk-rest.js   the others, which nodes, the command line, `connect` and guests import
  *
  * All imports stay static, so bundlers follow them, and no call has to wait for a module that it did not wait for before.
- * A codec can be needed without its `encode` and `decode`. Then the rest adds these, and every module outside the start imports it.
+ * A codec can be needed without its `encode` or `decode`. Then the rest adds the method, and every module outside the start imports it.
  * Statements keep their order and their lines, so both parts use the chunk's source map.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import {
-  byteFunctionsOf,
-  type Chunk,
-  type Chunks,
-  neededAtStart,
-  originOf,
-  statementCode,
-  withDependencies
-} from "./neededAtStart.ts"
+import { type Chunk, type Chunks, neededAtStart, originOf, statementCode, withDependencies } from "./neededAtStart.ts"
 import { lettersOf } from "./shortImports.ts"
 import { type Import, type Statement, topLevelOf } from "./topLevel.ts"
 
@@ -77,7 +69,7 @@ const directDependencies = (chunks: Chunks, { dependencies }: Chunk): ReadonlyAr
 
 const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>, loaded: ReadonlySet<Chunk>): ReadonlyArray<Part> => {
   const needed = neededAtStart(chunks, roots)
-  const withCodecs = [...loaded].filter(({ statements }) => statements.some((one) => needed.withoutBytes.has(one)))
+  const withCodecs = [...loaded].filter(({ statements }) => statements.some((one) => needed.leftOut.get(one)?.size))
   if (withCodecs.length === 0) throw new Error("no codec was recognized: neededAtStart.ts describes their form")
   return [...chunks.values()].flatMap((chunk) => {
     const main = partOf(chunk, chunk.path, directDependencies(chunks, chunk))
@@ -92,14 +84,17 @@ const divide = (chunks: Chunks, roots: ReadonlyArray<Chunk>, loaded: ReadonlySet
     }
     for (const statement of chunk.statements) {
       const part = needed.statements.has(statement) ? main : rest
-      const text = statementCode(chunk, statement)
-      const late: ReadonlyArray<string> = (needed.withoutBytes.has(statement) && byteFunctionsOf(text)) || []
-      part.statements.set(statement, late.length === 0 ? text : text.replace(/,\s+(encode|decode): [\w$]+/g, ""))
-      for (const name of statement.uses) (late.includes(name) ? rest : part).uses.add(name)
-      for (const codec of late.length === 0 ? [] : statement.declares) {
-        rest.uses.add(codec)
-        rest.lastLines.push(`${codec}.encode = ${late[0]}; ${codec}.decode = ${late[1]};`)
+      const late = [...(needed.leftOut.get(statement) ?? [])]
+      let text = statementCode(chunk, statement)
+      for (const [method, name] of late) {
+        text = text.replace(new RegExp(`,\\s+${method}: [\\w$]+`), "")
+        for (const codec of statement.declares) {
+          rest.uses.add(codec)
+          rest.lastLines.push(`${codec}.${method} = ${name};`)
+        }
       }
+      part.statements.set(statement, text)
+      for (const name of statement.uses) (late.some(([, one]) => one === name) ? rest : part).uses.add(name)
     }
     return rest === main || rest.uses.size === 0 ? [main] : [main, rest]
   })

@@ -4,6 +4,7 @@ try {
   // Perhaps this is a bundler's copy. The module that imports this one tries the installed library, and fails with its error.
 }
 
-// See scripts/traced.ts. Turbopack would leave out an import that has no effect.
+// See scripts/traced.ts. Turbopack would leave out an import that has no effect. Nothing calls the function, so Node
+// does not load the list.
 // The development server of Vite can run this file as a module, without `exports`.
-if (typeof exports !== "undefined") exports.traced = require("./traced.cjs")
+if (typeof exports !== "undefined") exports.traced = () => require("./traced.cjs")
