@@ -20,7 +20,7 @@ import { type EngineError, WriteBatch } from "@reefkv/engine"
 import { isCorruption } from "@reefkv/engine/internal"
 import { epochOf, formatPeer, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
-import { Cause, Effect, Stream } from "effect"
+import { Cause, Effect, type Stream } from "effect"
 import type { Message, Ready, Snapshot } from "../../raft/index.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
 import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
@@ -164,14 +164,14 @@ const stage = (
   chunks: Stream.Stream<Uint8Array, unknown>,
   timer: StallTimer
 ): Effect.Effect<StagedSnapshot, SnapshotRefused> => {
-  const wanted = Stream.mapEffect(chunks, (chunk) => {
+  const checkWanted = Effect.suspend(() => {
     timer.onProgress()
-    return snapshot.progress.state === "receiving" ? Effect.succeed(chunk) : Effect.fail(peerIsGone)
+    return snapshot.progress.state === "receiving" ? Effect.void : Effect.fail(peerIsGone)
   })
   return keepSafePoints(store, head).pipe(
     Effect.andThen(keepDeletedRange(store, snapshot)),
     Effect.andThen(snapshot.isDirect ? clearRange(store.engine, rangeOf(snapshot.region)) : Effect.void),
-    Effect.andThen(receiveSnapshot(store.engine, head, snapshot, wanted)),
+    Effect.andThen(receiveSnapshot(store.engine, head, snapshot, chunks, checkWanted)),
     Effect.raceFirst(Effect.flatMap(timer.expired, (reason) => Effect.fail(refused(reason)))),
     Effect.mapError((error: EngineError | SnapshotRefused) =>
       error._tag === "SnapshotRefused" ? error : refused(`the engine failed: ${error.message}`)

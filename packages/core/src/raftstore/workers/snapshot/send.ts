@@ -66,7 +66,11 @@ export const snapshotSender = (config: StoreConfig, engine: EngineService, trans
     // store must detect damage.
     let unreadable: SpoolError | undefined
     const chunks = spool.chunks.pipe(
-      Stream.tap(() => Effect.sync(timer.onProgress)),
+      // `Stream.tap` would add Effect's concurrent mapping to the code that every embedded store loads.
+      Stream.map((chunk) => {
+        timer.onProgress()
+        return chunk
+      }),
       Stream.mapError((error) => {
         unreadable = error
         return error
