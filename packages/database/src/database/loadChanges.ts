@@ -1,4 +1,7 @@
-/** Loads upgrades, downgrades, changes of references and bulk deletions on demand, because few processes call them. */
+/**
+ * Loads upgrades, downgrades, changes of references, bulk deletions and the repair of old queues on demand, because few
+ * processes call them.
+ */
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
 
 type Changes = typeof import("./rareChanges.ts")

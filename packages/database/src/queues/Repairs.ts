@@ -17,19 +17,24 @@ import { updateShape } from "../collections/shapes/storedShape.ts"
 import { errorIn } from "../errors/errors.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages, QueueTransaction, Transact } from "./queue.ts"
-import { type RepairHost, repairRows } from "./repairRows.ts"
+import type { RepairHost, repairRows } from "./repairRows.ts"
 import { StaleLocator } from "./StaleLocator.ts"
 
 /** The pause before a consumer retries a repair that has failed. */
 const retryMs = 10_000
 
+/** Loads the repair, which only the queues of old releases need. */
+type LoadRepair = () => Promise<{ readonly repairRows: typeof repairRows }>
+
 export class Repairs {
   private readonly host: RepairHost
+  private readonly load: LoadRepair
   /** The running repairs by queue name. Concurrent calls share them. */
   private readonly running = new Map<string, Promise<void>>()
 
-  constructor(host: RepairHost) {
+  constructor(host: RepairHost, load: LoadRepair) {
     this.host = host
+    this.load = load
   }
 
   /** A queue without a shape has no rows, and counts as marked. */
@@ -95,6 +100,7 @@ export class Repairs {
 
   private async runNow(messages: Messages): Promise<void> {
     const { shapes, store } = this.host
+    const { repairRows } = await this.load()
     await refuseWhileRestoring(store, messages.name)
     await repairRows(this.host, messages)
     await updateShape(store, messages.name, ({ isRepaired }) => (isRepaired ? undefined : { isRepaired: true }))

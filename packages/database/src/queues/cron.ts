@@ -15,14 +15,14 @@ const lateMsMax = 60_000
 /** Occurrences are whole seconds. */
 const resolutionMs = 1_000
 
-let library: Promise<typeof import("croner")> | undefined
+let library: Promise<typeof import("./cronLibrary.ts")> | undefined
 
 /**
  * Imports the library once. `simulate` calls this function before its first run, because even a repeated import can
  * need an event-loop tick.
  */
 export const loadCronLibrary = () => {
-  library ??= import("croner")
+  library ??= import("./cronLibrary.ts")
   return library
 }
 

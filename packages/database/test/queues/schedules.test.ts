@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 // Virtual time would run on while the first `repeat` waits for this import.
-import "croner"
+import "../../src/queues/cronLibrary.ts"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
 import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
 import { ambiguitiesOf } from "../../src/queues/cronDoubts.ts"
