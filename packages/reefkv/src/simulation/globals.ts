@@ -10,7 +10,7 @@ import { Computations } from "./Computations.ts"
 import { Driver, type Running } from "./Driver.ts"
 import { errorText } from "./describeValue.ts"
 import { allowComputations, allowOutput } from "./localWork.ts"
-import { modulesToUpdate, updateNamedImports } from "./namedImports.ts"
+import { updateNamedImports } from "./namedImports.ts"
 import { type AnyFunction, Patches } from "./Patches.ts"
 import { refuseRealWork } from "./realWork.ts"
 import { makeTimerFunctions, type TimerFunctions } from "./timerFunctions.ts"
@@ -22,7 +22,6 @@ export const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => re
 
 /** Calls `run` with the globals replaced, and restores them however it ends. */
 export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patches) => Promise<void>): Promise<void> => {
-  const modules = await modulesToUpdate()
   // Let the event loop run first, so that the test runner reports earlier unhandled rejections, which are not the
   // simulation's.
   await yieldToEventLoop()
@@ -47,7 +46,7 @@ export const withSimulatedGlobals = async (driver: Driver, run: (patches: Patche
     refuseExit(patches, driver)
     removeSignalListenersLater(patches)
     refuseFakeTimers(driver)
-    updateNamedImports(patches, timers, modules)
+    updateNamedImports(patches, timers)
     await driver.within(() => run(patches))
   } finally {
     Driver.active = undefined

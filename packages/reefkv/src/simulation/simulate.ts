@@ -16,6 +16,9 @@ let isRunning = false
  */
 export const simulate = async <State = undefined>(options: SimulateOptions<State>): Promise<SimulationReport> => {
   refuseOldNode("simulate")
+  // Before 1.5, Bun cannot update named imports, so `import { setTimeout } from "node:timers"` would stay real.
+  const { bun = "" } = process.versions
+  if (/^1\.[0-4]\./.test(bun)) throw errorIn("simulate", `it needs Bun 1.5 or later; this is Bun ${bun}`)
   if (isRunning) {
     const problem =
       "another simulation is running, and only one can replace the timers at a time. Await each call, and do not run " +
