@@ -1,5 +1,6 @@
 /** Default transactions that read what others keep writing, on virtual time. */
 import { describe, expect, test } from "bun:test"
+import { Effect } from "effect"
 import { outsideTransaction } from "../../network-client/src/txn/attempt/runBody.ts"
 import { collection, unchecked } from "../src/index.ts"
 import { makeWorld } from "./commitSweep/World.ts"
@@ -78,6 +79,86 @@ test.each([
   )
   expect(late).toMatchObject({ reason: "deadline", code: "contention" })
   expect(late.message).toMatch(/contention at orders\[\d*\].*isolation: "snapshot"/)
+})
+
+describe("rows that expire while the function runs", () => {
+  const waysOut =
+    'Read them outside the transaction or through `db`, shorten the function, or pass isolation: "snapshot"'
+  /** Writes orders of which one expires every 500 ms, for 30 s. The last in key order expires first. */
+  const expiring = (t) =>
+    Promise.all(Array.from({ length: 60 }, (_, i) => t.db.in(orders).put(60 - i, 0, { ttl: `${500 * (i + 1)}ms` })))
+  const report = (t, read, runMs) => async (tx) => {
+    await read(tx)
+    await t.clock.pause(runMs)
+    await tx.in(reports).put(1, 0)
+  }
+
+  test.each([
+    ["count", "conflict", { attempts: 3 }],
+    ["getMany", "conflict", { attempts: 1 }],
+    ["count", "deadline", {}],
+    ["getMany", "deadline", {}]
+  ])("a %s fails as %s with the collection and the ways out", async (name, reason, options) => {
+    await using t = await start()
+    await expiring(t)
+    const error = await t.db.transaction(report(t, reads[name], 2_200), options).catch((error) => error)
+    expect(error).toMatchObject({ reason, code: "contention" })
+    expect(error.message).toMatch(/expire while its function runs, such as orders\[\d+\]; nothing was written/)
+    if (options.attempts === 1) expect(error.message).toContain("orders[60]")
+    expect(error.message).toEndWith(waysOut)
+    expect(error.message).not.toContain("timeoutMs")
+    expect(await t.db.in(reports).get(1)).toBeUndefined()
+  })
+
+  test("the error names a counter", async () => {
+    await using t = await start()
+    await t.db.add(["visits"], 1n, { ttl: "1s" })
+    const body = report(t, (tx) => tx.total(["visits"]), 2_000)
+    const error = await t.db.transaction(body, { attempts: 1 }).catch((error) => error)
+    expect(error).toMatchObject({ reason: "conflict", code: "contention" })
+    expect(error.message).toContain('such as counter["visits"]')
+  })
+
+  test("a read through db commits, and so does snapshot isolation", async () => {
+    await using t = await start()
+    await expiring(t)
+    await t.db.transaction(
+      report(t, () => reads.count(t.db), 2_200),
+      { attempts: 1 }
+    )
+    await t.db.transaction(report(t, reads.count, 2_200), { attempts: 1, isolation: "snapshot" })
+    expect(await t.db.in(reports).get(1)).toBe(0)
+  })
+
+  test("a transaction that loses to one expiry commits in its second run", async () => {
+    await using t = await start()
+    await t.db.in(orders).put(1, 0, { ttl: "1s" })
+    const counts = []
+    await t.db.transaction(report(t, async (tx) => counts.push(await reads.count(tx)), 2_000))
+    expect([counts, await t.db.in(reports).get(1)]).toEqual([[2, 1], 0])
+  })
+
+  test("an early expiry is not blamed for a later timeout", async () => {
+    await using t = await start()
+    await t.db.in(orders).put(1, 0, { ttl: "1s" })
+    let runs = 0
+    const body = (tx) => report(t, reads.count, ++runs === 1 ? 2_000 : 20_000)(tx)
+    const error = await t.db.transaction(body).catch((error) => error)
+    expect([error.reason, error.code, runs]).toEqual(["deadline", undefined, 2])
+  })
+
+  test("another commit limit keeps its error, also after an expiry", async () => {
+    await using world = await makeWorld("ReefKV", {})
+    let runs = 0
+    const body = async (txn) => {
+      const expiringKey = ++runs === 1 ? Uint8Array.of(97) : undefined
+      txn.limitCommit({ timestamp: 1n, expiringKey, renew: Effect.succeed(1n) })
+      txn.put("z", "report")
+    }
+    const error = await world.rival.transactionAsync(body, { attempts: 2 }).catch((error) => error)
+    expect([error.reason, error.code, runs]).toEqual(["conflict", undefined, 2])
+    expect(error.message).toContain("relies on something that has changed")
+  })
 })
 
 describe("while a range is reserved", () => {

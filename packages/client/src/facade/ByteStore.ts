@@ -81,6 +81,8 @@ export interface KvSnapshot {
  */
 export interface CommitLimit {
   readonly timestamp: bigint
+  /** If the condition is that a row or counter has not expired, its key. An error then names it. */
+  readonly expiringKey?: Uint8Array | undefined
   /**
    * Checks the condition again. Returns a later timestamp if the condition still holds, and otherwise the old
    * timestamp.

@@ -20,6 +20,8 @@ class Expiries {
    */
   readonly own = new Map<string, number>()
   firstMs = Number.POSITIVE_INFINITY
+  /** The row or counter that expires at `firstMs`. */
+  firstKey: Uint8Array | undefined
 }
 
 const byTransaction = new WeakMap<ExpiryReader, Expiries>()
@@ -38,6 +40,8 @@ export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number
   if (expiries === undefined || expiresMs >= expiries.firstMs || expiries.own.get(mapKey(key)) === expiresMs) return
   const hasLimit = expiries.firstMs !== Number.POSITIVE_INFINITY
   expiries.firstMs = expiresMs
+  // Copy the key, because it can be a view into a page of rows.
+  expiries.firstKey = new Uint8Array(key)
   if (hasLimit) return
   // The limit is registered only once and follows `firstMs`. That suffices for all rows, because the commit reads the
   // limit after the transaction's function has ended.
@@ -45,6 +49,9 @@ export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number
   txn.limitCommit?.({
     get timestamp() {
       return lastTs()
+    },
+    get expiringKey() {
+      return expiries.firstKey
     },
     renew: async () => lastTs()
   })

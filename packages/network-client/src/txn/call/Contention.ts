@@ -3,7 +3,8 @@
  * its cause.
  */
 import { hex, printable } from "@reefkv/wire"
-import { KvError } from "../../contract/KvError.ts"
+import { KvError, nothingWritten } from "../../contract/KvError.ts"
+import { ExpiredRead } from "../contract/txnErrors.ts"
 
 export class Contention {
   /** The number of times that the transaction's function has run so far. */
@@ -25,6 +26,8 @@ export class Contention {
   advice: string | undefined
   /** The ways out of a conflict on `readKey`. They are appended to an error that names this key. */
   readAdvice: string | undefined
+  /** Set if the last conflict was an `ExpiredRead`: what expired, and how long the call had taken until that conflict. */
+  expiry: { readonly key: Uint8Array; readonly afterMs: number } | undefined
 
   onWaited(key: Uint8Array, ms: number): void {
     this.key = key
@@ -36,27 +39,45 @@ export class Contention {
    * changed.
    */
   named(error: KvError): KvError {
-    const { attempts, key, readKey, waitedMs } = this
+    if (error instanceof ExpiredRead) return this.expired(error, error.expiredKey)
+    const { key, readKey, waitedMs } = this
     if (key === undefined || error.code !== undefined) return error
     const keyHex = error.keyHex ?? hex(key)
     const isAboutRead = readKey !== undefined && hex(readKey) === keyHex
     const advice = [this.advice, isAboutRead ? this.readAdvice : undefined].flatMap((one) => (one ? `. ${one}` : []))
     const where = error.keyHex === undefined ? ` at ${printable(key)}` : ""
-    const tried = attempts === 1 ? "1 attempt" : `${attempts} attempts`
     return new KvError({
       reason: error.reason,
       code: "contention",
-      message: `${error.message}. The cause is contention${where}: ${tried}, ${Math.round(waitedMs)} ms behind other transactions${advice.join("")}`,
+      message: `${error.message}. The cause is contention${where}: ${this.tried}, ${Math.round(waitedMs)} ms behind other transactions${advice.join("")}`,
       keyHex,
       cause: error.cause
     })
   }
 
   /**
-   * Marks a timeout as caused by contention if that took at least half of the call's `elapsedMs`. Other errors are not
-   * changed.
+   * Marks a timeout as caused by expiries or contention if they took at least half of the call's `elapsedMs`. Other
+   * errors are not changed.
    */
   explained(error: KvError, elapsedMs: number): KvError {
-    return error.reason === "deadline" && this.waitedMs >= elapsedMs / 2 ? this.named(error) : error
+    if (error.reason !== "deadline" || error.code !== undefined) return error
+    if (this.expiry !== undefined && this.expiry.afterMs >= elapsedMs / 2) return this.expired(error, this.expiry.key)
+    return this.waitedMs >= elapsedMs / 2 ? this.named(error) : error
+  }
+
+  /** Replaces the message of `error`. A timeout's own advice is to raise `timeoutMs`, which does not help here. */
+  private expired(error: KvError, key: Uint8Array): KvError {
+    const ended = error.reason === "deadline" ? "timed out" : "gave up"
+    return new KvError({
+      reason: error.reason,
+      code: "contention",
+      message: `transaction: ${ended} after ${this.tried}, because rows or counters that it reads expire while its function runs, such as ${printable(key)}${nothingWritten}. Read them outside the transaction or through \`db\`, shorten the function, or pass isolation: "snapshot"`,
+      keyHex: hex(key),
+      cause: error
+    })
+  }
+
+  private get tried(): string {
+    return this.attempts === 1 ? "1 attempt" : `${this.attempts} attempts`
   }
 }

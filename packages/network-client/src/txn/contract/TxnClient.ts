@@ -56,6 +56,8 @@ export interface Snapshot {
 /** A condition that the transaction depends on, with the last timestamp up to which it is known to hold. */
 export interface CommitLimit {
   readonly timestamp: bigint
+  /** If the condition is that a row or counter has not expired, its key. An error then names it. */
+  readonly expiringKey?: Uint8Array | undefined
   /**
    * Checks whether the condition still holds. Returns the new last timestamp if it does, and the old timestamp
    * otherwise.

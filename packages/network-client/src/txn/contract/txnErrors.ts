@@ -41,6 +41,22 @@ export const conflictAt = (key: Uint8Array | undefined, why: string): KvError =>
   })
 }
 
+/**
+ * The conflict of an attempt that has read a row or counter which expired before the commit. It has no `key`, because
+ * the next attempt would lock or reserve that key, and neither stops an expiry.
+ */
+export class ExpiredRead extends KvError {
+  readonly expiredKey: Uint8Array
+
+  constructor(expiredKey: Uint8Array) {
+    super({
+      reason: "conflict",
+      message: "transaction: what it has read expired before the commit; nothing was written"
+    })
+    this.expiredKey = expiredKey
+  }
+}
+
 /** Returns the key of a prewrite that met this lock because the key is reserved, and otherwise undefined. */
 export const reservedKeyOf = (codec: KeyCodec, { reservedKey }: kvrpcpb.LockInfo): Uint8Array | undefined =>
   reservedKey.length === 0 ? undefined : codec.decodeKey(reservedKey)
