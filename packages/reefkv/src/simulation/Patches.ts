@@ -23,6 +23,11 @@ export const removeLeftovers = (): void => {
 
 export class Patches {
   private readonly undos: Array<() => void> = []
+  /**
+   * Set when the undo finds a replacement overwritten. The earlier replacements can then come back too: Bun's fake
+   * timers save `Date.now` without overwriting it.
+   */
+  private hasMetOtherCode = false
   /** Tells whether the caller of a function is a simulated process. */
   readonly isSimulated: () => boolean
 
@@ -96,7 +101,8 @@ export class Patches {
       leftovers.delete(removeLeftover)
     }
     this.undos.push(() => {
-      if (!isInPlace() && leftovers.size < leftoversMax) leftovers.add(removeLeftover)
+      this.hasMetOtherCode ||= !isInPlace()
+      if (this.hasMetOtherCode && leftovers.size < leftoversMax) leftovers.add(removeLeftover)
       restore()
     })
   }

@@ -193,6 +193,9 @@ test("a state that is a promise is refused", async () => {
 test("fake timers that a process turns on are named", async () => {
   const error = await ofProcess(() => void jest.useFakeTimers())
   expect(error).toStartWith("not-simulated: seed 1: ada has turned on fake timers")
+  // The fake timers put back the simulation's replacements, which they had saved. The next simulation removes those.
+  jest.useRealTimers()
+  expect(await ofProcess(ada)).toBe("passed")
 })
 
 test("fake timers that replace setTimeout are named, and the next simulation runs after they are turned off", async () => {
