@@ -14,5 +14,15 @@ export const broken: ReadonlyArray<Broken> = [
     suite: "programs",
     test: "readme.system.test.ts: adapters.md, example 2",
     change: "`reefkv/unstorage` needs the option"
+  },
+  {
+    suite: "README commands",
+    test: "readmeCommands.system.test.ts: the tested commands are those of the README",
+    change: "the repository pins Bun 1.5.0"
+  },
+  {
+    suite: "README commands",
+    test: 'readmeCommands.system.test.ts: bun start; bun run ctl status; bun run ctl get city/NZ/Gore/093560; bun run ctl sql "select city, country from demo_cities join demo_countries using (code) limit 5"',
+    change: "the playground loads a newer list of cities"
   }
 ]
