@@ -4,6 +4,7 @@ import { EventEmitter } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Readable } from "node:stream"
 import { collection, type Database, open, queue, unchecked } from "../src/index.ts"
 
 const users = collection("users", { key: [Number], keyFields: ["id"], value: unchecked(), unique: ["name"] })
@@ -170,18 +171,10 @@ const subjects = {
   scan: [(use) => use(db.raw.scan()), () => ({ toArray: [] })]
 }
 
-/** These methods have no parameters and select no rows, so any value may be that of `then` or of an event. */
-const takeAnything = [
-  "backupStatus",
-  "close",
-  "counts",
-  "flushBackup",
-  "pause",
-  "resume",
-  "status",
-  "stop",
-  "timestamp"
-]
+/** These methods have no parameters and select no rows, so they take a row from `then`, or the context of a hook. */
+const takeAnything = ["backupStatus", "close", "flushBackup", "stop", "timestamp"]
+/** These methods refuse what could be a group or options, and take the other values of `then` and of events. */
+const ofWholeQueue = ["counts", "pause", "resume", "status"]
 /** The hooks for the layers above the raw store, which its public types do not have. */
 const internal = ["allowTimeFor", "getNow", "hold", "leadMs", "limitCommit", "pages", "strings"]
 
@@ -194,6 +187,7 @@ const asCallback = [
     (method) => Promise.resolve().then(method),
     (method) => Promise.reject(new Error("failed")).catch(method),
     (method) => [0].map(method)[0],
+    (method) => Promise.all(Array.from({ length: 2 }, method)),
     (method) => new Promise((resolve) => setTimeout((...args) => resolve(Promise.try(method, ...args)))),
     (method) => emitted(method, "SIGTERM", 15),
     (method) => emitted(method, new Event("abort"))
@@ -258,7 +252,15 @@ describe.each(Object.keys(subjects))("%s", (subject) => {
       const expected = await call((method, ...all) => method(...all))
       const isOfKey = subject.startsWith("table") && takeParts.includes(name)
       const ways = (asCallback[args.length] ?? []).slice(0, isOfKey ? 3 : undefined)
-      if (takeAnything.includes(name)) ways.push((method) => Promise.resolve(ada).then(method))
+      if (takeAnything.includes(name)) {
+        ways.push((method) => Promise.resolve(name === "stop" ? { task: {} } : ada).then(method))
+      }
+      if (takeAnything.includes(name) || ofWholeQueue.includes(name)) {
+        ways.push(
+          (method) => emitted(method, 1, null),
+          (method) => emitted(method, new EventEmitter())
+        )
+      }
       for (const way of ways) {
         await db.close()
         db = await open()
@@ -285,4 +287,25 @@ test("a method that returns a promise rejects it instead of throwing", async () 
       await expect(method(...args, { where: {} })).rejects.toMatchObject({ reason: expect.stringMatching(/^invalid-/) })
     }
   }
+})
+
+test("a method works as the callback of a stream", async () => {
+  const jobs = db.in(mails)
+  await jobs.send(1, { id: "a" })
+  await db.add(["k"], 2n)
+  expect(await Readable.from(["a", "b"]).map(jobs.cancel).toArray()).toEqual([true, false])
+  expect(await Readable.from(key).map(db.total).toArray()).toEqual([2n])
+})
+
+test.each([undefined, 1_000])("an unread queue list or scan refuses JSON, with slowMs %p", async (slowMs) => {
+  await using timed = await open({ slowMs })
+  const [jobs, { raw }] = [timed.in(mails), timed]
+  await jobs.send(1)
+  const loops = [jobs.waiting(), jobs.delayed(), jobs.running(), jobs.dead(), raw.scan().strings(), raw.scan().pages()]
+  for (const rows of loops) expect(() => JSON.stringify({ rows })).toThrow("Await Array.fromAsync(list)")
+  const checkScan = (reads) => void expect(() => Response.json(reads.scan())).toThrow("Await its toArray()")
+  checkScan(raw)
+  checkScan(raw.snapshot())
+  await raw.transaction(checkScan)
+  expect(JSON.parse(JSON.stringify(await Array.fromAsync(loops[0])))).toMatchObject([{ value: 1 }])
 })

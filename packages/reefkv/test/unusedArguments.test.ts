@@ -101,6 +101,22 @@ test.each([
   ...rows(
     "argument 1 would be ignored",
     () => jobs.pause({ group: "a" }),
+    () => jobs.pause("tenant-7"),
+    () => jobs.pause("SIGNUPS"),
+    () => jobs.pause(["a", "b"]),
+    () => jobs.pause({ for: "1m" }),
+    () => jobs.pause(60_000),
+    () => jobs.resume("tenant-7"),
+    () => jobs.counts({ group: "a" }),
+    () => jobs.status({ group: "a" }),
+    () =>
+      db
+        .in(queue("idle", { value: unchecked() }))
+        .consume(nothing)
+        .stop({ timeout: "1s" }),
+    () => db.close({ force: true }),
+    () => table.list().values(0, 2),
+    () => table.list().toArray(1, 2),
     () => jobs.dead({ limit: 1 }),
     () => jobs.repeating("name"),
     () => table.list().toArray(10),
@@ -127,6 +143,14 @@ test.each([
     () => table.list({}, 10),
     () => table.clear({}, 10),
     () => table.watch({}, odd),
+    () => table.watch({}, { signal: AbortSignal.abort() }),
+    () => jobs.cancel("id", { signal: AbortSignal.abort(), group: "a" }),
+    () => table.list().patch(eve, 2),
+    () => table.list().patch(eve, -1),
+    () => table.list().patch(eve, 0, [1]),
+    () => table.list().patch(eve, "a = ?", [1]),
+    () => table.list().update(() => eve, 2),
+    () => table.deleteMany([[1]], "a = ?", [1]),
     () => raw.transaction((txn) => txn.delete("a", "b")),
     () => raw.snapshot().get("k", odd),
     () => raw.transaction((txn) => txn.lock(["k"], odd)),
@@ -137,6 +161,10 @@ test.each([
     () => raw.putMany([["r", "v", 60]]),
     () => table.update([1], () => ada, odd),
     () => table.patch([1], {}, odd),
+    () => table.patch(1, { age: 9, role: "admin" }, ["age"]),
+    () => table.patch(1, { age: 9, role: "admin" }, new Set(["age"])),
+    () => table.list().patch(eve, {}, [1]),
+    () => table.putMany([[[2], eve]], {}, ["name"]),
     () => table.expire([1], null, odd),
     () => table.load([], {}, odd),
     () => table.getBy("name", "a", odd),
@@ -235,6 +263,8 @@ test("methods work as callbacks", async () => {
   expect(await Promise.all(["id"].map(jobs.cancel))).toEqual([false])
   expect(await Promise.all(["k"].map(raw.snapshot().get))).toEqual([undefined])
   await Promise.all([users].map(db.indexed))
+  expect(await Promise.all([ada, ada].map(table.list().patch))).toEqual([1, 1])
+  expect(await Promise.all(Array.from([ada], table.list().patch))).toEqual([1])
   await raw.transaction((txn) => new Map([["v", "m"]]).forEach(txn.put))
   await table.update([1], () => ada, { ttl: undefined })
   await Promise.all([":memory:"].map(open).map(closed))

@@ -7,25 +7,27 @@ import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { Scan } from "./ByteStore.ts"
 import { hold, run } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
+import { refusingJson, unreadLoop } from "./refusingJson.ts"
 import { checkSurplus } from "./surplusArguments.ts"
 
+const scanPrototype = refusingJson("its toArray()")
+
 /** `awaited` belongs to the program's transaction that scans. */
-export const scanOf = (stream: Stream.Stream<Entry, KvError>, awaited?: AwaitedCalls): Scan => ({
-  [Symbol.asyncIterator]: () => iterate(stream, awaited),
-  strings: () => ({
-    [Symbol.asyncIterator]: () =>
-      iterate(
-        Stream.map(stream, ([key, value]) => [toText(key), toText(value)] as const),
-        awaited
-      )
-  }),
-  pages: () => ({ [Symbol.asyncIterator]: () => iterate(Stream.chunks(stream), awaited) }),
-  toArray: (...surplus: ReadonlyArray<unknown>) => {
-    checkSurplus("scan.toArray", 0, surplus)
-    const entries = run(Stream.runCollect(stream))
-    return awaited?.during(entries) ?? entries
+export const scanOf = (stream: Stream.Stream<Entry, KvError>, awaited?: AwaitedCalls): Scan => {
+  const loopOf = <A>(items: Stream.Stream<A, KvError>) =>
+    unreadLoop({ [Symbol.asyncIterator]: () => iterate(items, awaited) })
+  const scan: Scan = {
+    [Symbol.asyncIterator]: () => iterate(stream, awaited),
+    strings: () => loopOf(Stream.map(stream, ([key, value]) => [toText(key), toText(value)] as const)),
+    pages: () => loopOf(Stream.chunks(stream)),
+    toArray: (...surplus: ReadonlyArray<unknown>) => {
+      checkSurplus("scan.toArray", 0, surplus)
+      const entries = run(Stream.runCollect(stream))
+      return awaited?.during(entries) ?? entries
+    }
   }
-})
+  return Object.setPrototypeOf(scan, scanPrototype)
+}
 
 export const iterate = <A>(stream: Stream.Stream<A, KvError>, awaited?: AwaitedCalls): AsyncIterator<A> => {
   const iterator = Stream.toAsyncIterableWith(stream, localProcess.context)[Symbol.asyncIterator]()

@@ -18,49 +18,92 @@ const isEmpty = (value: unknown): boolean =>
   value === undefined || value === null || (isObject(value) && namesIn(value).length === 0)
 
 /**
- * The methods without parameters that select no rows. `then`, an event or a test hook can pass them any value, so they
- * ignore their arguments.
+ * The arguments that a call uses, or only their number. A call that uses two must pass them, or it cannot be the
+ * callback of `forEach`.
  */
-const listeners: ReadonlySet<string> = new Set([
-  "backupStatus",
-  "close",
-  "counts",
-  "flushBackup",
-  "pause",
-  "resume",
-  "status",
-  "stop"
-])
+type Taken = number | ReadonlyArray<unknown>
+
+/** Returns whether the value is an object literal. An event, an error or a socket is not. */
+const isPlain = (value: unknown): value is object =>
+  isObject(value) && (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype
+
+/**
+ * For the methods without parameters that select no rows, returns whether the first argument looks like an option or a
+ * group. `then`, an event or a test hook can pass them any other value. Returns undefined for other methods.
+ */
+const isMeantForListener = (where: string, first: unknown): boolean | undefined => {
+  switch (where) {
+    case "backupStatus":
+    case "close":
+    case "flushBackup":
+      // These often follow a call that resolves with a row.
+      return isPlain(first) && namesIn(first).every((name) => /^(force|timeout)/.test(name))
+    case "stop":
+      // The context of a hook contains objects or functions.
+      return isPlain(first) && Object.values(first).every((value) => Object(value) !== value)
+    case "counts":
+    case "pause":
+    case "resume":
+    case "status":
+      // A number that is too high for an exit code is a duration.
+      if (typeof first === "number") return where === "pause" && first > 255
+      return typeof first === "string" || Array.isArray(first) || isPlain(first)
+    default:
+      return undefined
+  }
+}
 
 /**
  * The calls whose second argument is a limit or a time in other libraries, each with the highest index that it can get
  * next as a callback. `Array.from` and iterators count up from 0, so a higher number is not an index.
  */
-const nextIndexes = new Map(["clear", "keyvStore", "list", "open", "resend", "scan"].map((where) => [where, 0]))
+const nextIndexes = new Map(
+  ["clear", "keyvStore", "list", "open", "patch", "resend", "scan", "update"].map((where) => [where, 0])
+)
 
 const isIndex = (where: string, value: unknown): boolean => {
   if (typeof value !== "number") return false
   const next = nextIndexes.get(where)
   if (value === next) nextIndexes.set(where, next + 1)
-  return next === undefined || value <= next
+  return next === undefined || (value >= 0 && value <= next)
 }
 
-const isOfEvent = (value: unknown): boolean =>
-  value instanceof Event || value instanceof Error || (typeof value === "string" && /^SIG[A-Z\d]+$/.test(value))
+/** Returns whether `all` has `value` at `key`, as in a callback of `map` or `forEach`. An undefined value is unknown. */
+const isOfIteration = (value: unknown, key: unknown, all: unknown): boolean => {
+  if (typeof all !== "object" || all === null || !(Symbol.iterator in all)) return false
+  if ("has" in all && typeof all.has === "function") return all.has(key)
+  return typeof key === "number" && key in all && (value === undefined || Object.is(Reflect.get(all, key), value))
+}
+
+/** Returns whether the value is what `map` and `forEach` of a Node stream pass after the item. */
+const isOfStream = (value: unknown): boolean =>
+  isPlain(value) && namesIn(value).length === 1 && Reflect.get(value, "signal") instanceof AbortSignal
+
+const isOfEvent = (first: unknown, second: unknown): boolean =>
+  first instanceof Event ||
+  first instanceof Error ||
+  (typeof first === "string" && /^SIG[A-Z\d]+$/.test(first) && typeof second === "number")
+
+const countOf = (taken: Taken): number => (typeof taken === "number" ? taken : taken.length)
 
 /** Returns whether the surplus arguments are those that an iteration, a promise or an event passes to a callback. */
-export const isOfCallback = (where: string, taken: number, surplus: ReadonlyArray<unknown>): boolean => {
-  // `pause({ group })` is not a callback's call, and would pause all groups.
-  if (listeners.has(where)) return !namesIn(surplus[0]).includes("group") || (where !== "pause" && where !== "resume")
-  const [count, last] = [taken + surplus.length, surplus.at(-1)]
-  if (count === 3 && typeof last === "object" && last !== null && Symbol.iterator in last) return true
-  return (count === 2 && isIndex(where, last)) || (taken === 0 && isOfEvent(surplus[0]))
+export const isOfCallback = (where: string, taken: Taken, surplus: ReadonlyArray<unknown>): boolean => {
+  const args = [...(typeof taken === "number" ? Array<unknown>(taken) : taken), ...surplus]
+  const [first, second, third] = args
+  if (args.length === 3 && isOfIteration(first, second, third)) return true
+  if (countOf(taken) === 0) {
+    // `Array.from({ length })` passes undefined and an index. After any other value, a number would be a limit.
+    const isOfLength = args.length === 2 && first === undefined && typeof second === "number"
+    return isOfLength || isOfEvent(first, second) || isMeantForListener(where, first) === false
+  }
+  // A watch that ignored a signal would never end.
+  return args.length === 2 && (isIndex(where, second) || (where !== "watch" && isOfStream(second)))
 }
 
 /** The message must not contain the value of an argument, which may be a secret. */
 const wrongSurplus = (
   where: string,
-  taken: number,
+  taken: Taken,
   surplus: ReadonlyArray<unknown>,
   ttlAdvice?: string
 ): KvError | undefined => {
@@ -69,9 +112,10 @@ const wrongSurplus = (
   if (ttlAdvice !== undefined && surplus.flatMap(namesIn).some((name) => /^(ttl|expir)/i.test(name))) {
     return refusal(`this call cannot set a TTL, so nothing was written. ${ttlAdvice}`)
   }
-  const at = taken + surplus.findIndex((one) => !isEmpty(one)) + 1
+  const count = countOf(taken)
+  const at = count + surplus.findIndex((one) => !isEmpty(one)) + 1
   return refusal(
-    `argument ${at} would be ignored, because this call takes ${taken === 0 ? "none" : taken}. Remove it. A filter or a limit belongs in the options of the call that selects the rows, such as list({ where, limit }). If the method is a callback, wrap it in an arrow function`
+    `argument ${at} would be ignored, because this call takes ${count || "none"}. Remove it. A filter or a limit belongs in the options of the call that selects the rows, such as list({ where, limit }). If the method is a callback, wrap it in an arrow function`
   )
 }
 
@@ -81,7 +125,7 @@ const wrongSurplus = (
  */
 export const checkSurplus = (
   where: string,
-  taken: number,
+  taken: Taken,
   surplus: ReadonlyArray<unknown>,
   ttlAdvice?: string
 ): void => {
@@ -92,7 +136,7 @@ export const checkSurplus = (
 /** Like `checkSurplus`, but returns a rejected promise. Used by calls that return a promise and are not async functions. */
 export const refusedSurplus = (
   where: string,
-  taken: number,
+  taken: Taken,
   surplus: ReadonlyArray<unknown>
 ): Promise<never> | undefined => {
   const error = wrongSurplus(where, taken, surplus)
@@ -126,7 +170,7 @@ export const checkingSurplus = <A extends object>(
     const call: unknown = Reflect.get(calls, name)
     if (typeof call !== "function") throw new Error(`${name} is not a method`)
     Reflect.set(calls, name, (...args: ReadonlyArray<unknown>): unknown => {
-      const error = args.length > count ? wrongSurplus(name, count, args.slice(count)) : undefined
+      const error = args.length > count ? wrongSurplus(name, args.slice(0, count), args.slice(count)) : undefined
       if (error === undefined) return call(...args)
       if (synchronous.has(name)) throw error
       return Promise.reject(error)

@@ -1,6 +1,6 @@
 /** Lists the messages that have not ended, deletes a backlog, and ends the delay of a message. */
 
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, unreadLoop } from "@reefkv/client/internal"
 import {
   attemptsOf,
   dueMsOf,
@@ -101,9 +101,9 @@ export const makeBacklog = <Input, Output>(
   queue: Queue<Input, Output>,
   inOrder: InOrder
 ): Backlog<Output> => ({
-  waiting: () => list(host, queue, "waiting"),
-  delayed: () => list(host, queue, "delayed"),
-  running: () => list(host, queue, "running"),
+  waiting: () => unreadLoop(list(host, queue, "waiting")),
+  delayed: () => unreadLoop(list(host, queue, "delayed")),
+  running: () => unreadLoop(list(host, queue, "running")),
   purge: async (options = {}) => {
     checkPurge(queue.name, options)
     return inOrder(undefined, () => purge(host, messagesOf(queue), options))

@@ -133,6 +133,7 @@ export const transaction: Examples = {
 
 const scan: Examples = {
   ...loop,
+  toJSON: () => {},
   toArray: (a) => a.toArray(),
   pages: (a) => drain(a.pages()),
   strings: (a) => drain(a.strings())

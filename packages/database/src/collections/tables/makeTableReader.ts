@@ -135,12 +135,12 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
     },
     getMany,
     join: (async (given: unknown, options: Parameters<typeof joinRows>[3], ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("join", 2, surplus)
+      checkSurplus("join", [given, options], surplus)
       return joinRows(definition, (keys) => getRows(keys.map((key) => rowKey(rows, definition, key))), given, options)
     }) as TableReader<K, O, F>["join"],
     list,
     find: (equals, options = {}, ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("find", 2, surplus)
+      checkSurplus("find", [equals, options], surplus)
       return findList(access, definition, equals, options)
     },
     count: async (range = {}, ...surplus: ReadonlyArray<unknown>) => {
@@ -149,7 +149,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       return list(range).count()
     },
     getBy: async (fields: IndexFields, value: unknown, ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("getBy", 2, surplus)
+      checkSurplus("getBy", [fields, value], surplus)
       const search = uniqueSearchOf(definition, fields, value)
       checkSearchTypes(search)
       return withView(async (view) => {
@@ -173,7 +173,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       return listed(queryByAny(shapes, definition, fields, values, options, cursorIn(options)), options)
     },
     listBy: (fields, options = {}, ...surplus: ReadonlyArray<unknown>) => {
-      checkSurplus("listBy", 2, surplus)
+      checkSurplus("listBy", [fields, options], surplus)
       checkOptions(name, options, Array.isArray(fields) ? prefixOptions : rangeOptions)
       const search = searchOf(definition, fields, options, options.reverse)
       return listed(queryByIndex(shapes, search, cursorIn(options)), options)
