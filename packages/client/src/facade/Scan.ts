@@ -32,13 +32,21 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>, awaited?: AwaitedC
 export const iterate = <A>(stream: Stream.Stream<A, KvError>, awaited?: AwaitedCalls): AsyncIterator<A> => {
   const iterator = Stream.toAsyncIterableWith(stream, localProcess.context)[Symbol.asyncIterator]()
   const stop = iterator.return?.bind(iterator)
+  const calls = awaited?.forIterator()
   // Run the calls one at a time, because Effect's iterator would return the same item to overlapping calls.
   let last: Promise<unknown> | undefined
   const next = (): Promise<IteratorResult<A>> => {
     const pull = () => iterator.next()
     const item = last === undefined ? pull() : last.then(pull, pull)
     last = item
-    return awaited?.during(hold(item)) ?? hold(item)
+    return calls?.during(hold(item)) ?? hold(item)
   }
-  return { next, ...(stop === undefined ? {} : { return: () => hold(stop()) }) }
+  if (stop === undefined) return { next }
+  return {
+    next,
+    return: () => {
+      calls?.close()
+      return hold(stop())
+    }
+  }
 }

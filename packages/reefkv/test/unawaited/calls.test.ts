@@ -1,5 +1,6 @@
 /** A transaction whose function leaves a call behind writes nothing, and a correct program is never refused. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
+import { Readable } from "node:stream"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { startClusterIn } from "../../../ctl/test/support/cluster.ts"
 import { collection, connect, type Database, KvError, open, queue, unchecked } from "../../src/index.ts"
@@ -229,6 +230,41 @@ describe.each(["in memory", "on a cluster"])("%s", (where) => {
       for await (const [, value] of tx.scan({ prefix: "source/" })) return tx.put("first", value)
     })
     expect(await db.raw.snapshot().getString("first")).toBe("v")
+  })
+
+  const sources = {
+    "a list": [(body) => db.transaction(body), (tx) => tx.in(source).list(), (tx) => tx.add("streams", 1n)],
+    counters: [
+      (body) => db.transaction(body),
+      (tx) => tx.counters({ prefix: "visits" }),
+      (tx) => tx.add("streams", 1n)
+    ],
+    "a scan": [
+      (body) => db.raw.transaction(body),
+      (tx) => tx.scan({ prefix: "source/" }),
+      (tx) => tx.put("streams", "v")
+    ]
+  }
+  const firstOf = async (items) => {
+    for await (const item of items) return item
+  }
+
+  test.each(Object.keys(sources))("an early exit from a Node stream over %s commits", async (name) => {
+    const [transaction, itemsOf, write] = sources[name]
+    for (const exit of [firstOf, (stream) => stream.find(() => true), (stream) => stream.take(1).toArray()]) {
+      for (const writes of [false, true]) {
+        const found = await transaction(async (tx) => {
+          if (writes) await write(tx)
+          return exit(Readable.from(itemsOf(tx)))
+        })
+        expect(found).toBeDefined()
+      }
+    }
+  })
+
+  test.each(Object.keys(sources))("a task that leaves a loop over %s and then writes must be awaited", async (name) => {
+    const [transaction, itemsOf, write] = sources[name]
+    await expectRefusal(transaction((tx) => void firstOf(itemsOf(tx)).then(() => write(tx))))
   })
 
   test("a write with onWrite commits", async () => {
