@@ -135,9 +135,9 @@ export interface ListWriteOptions {
  * changed rows.
  *
  * In a transaction, a method changes all rows or none, up to 100,000 rows. Outside a transaction, `update` and `patch`
- * are one transaction, and refuse more than 5,000 rows or 64 MiB unless they get `batchSize`. `delete` commits page by
- * page there, and its error has `rowsChanged`. All three skip rows that no longer match, so `where` can run more than
- * once for a row.
+ * are one transaction with the database's isolation, and refuse more than 5,000 rows or 64 MiB unless they get
+ * `batchSize`. `delete` commits page by page there, and its error has `rowsChanged`. All three skip rows that no longer
+ * match, so `where` can run more than once for a row.
  *
  * The methods refuse a bound or a `where` that is undefined. They also refuse a `from` or `to` that is outside the
  * prefix, or whose type differs from the stored values.

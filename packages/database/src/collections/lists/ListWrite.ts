@@ -16,15 +16,18 @@ import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 import type { Selection } from "./selectRows.ts"
 
-/**
- * The rows that a write claims in the write queue. `isNewRow` means that the write creates rows in the range, and
- * changes no existing rows.
- */
-export type RowClaim = Claim | ListWrite | (Range & { readonly isNewRow: true })
+/** The claim of a write that creates rows in the range, and changes no existing rows. */
+export interface NewRows extends Range {
+  /** The packed keys of the new rows. Each run of the write's transaction sets them before its commit. */
+  created: Iterable<Uint8Array>
+}
+
+/** The rows that a write claims in the write queue. `onlyDeletes` means that the write cannot add a row to a list. */
+export type RowClaim = Claim | ListWrite | NewRows | (Range & { readonly onlyDeletes: true })
 
 /**
- * The most rows that later writes may change before the list has taken its snapshot. Further writes wait for the
- * snapshot.
+ * The most rows that later writes may change before the list has taken its last snapshot. Further writes wait
+ * for that snapshot, or for the end of the list write.
  */
 const overtakenMax = 100_000
 /**
@@ -47,6 +50,10 @@ export class ListWrite {
    * list before, so the list skips them even if they match in the snapshot.
    */
   private readonly overtaken = new Set<string>()
+  /** The later writes that create rows which a later snapshot of the list must skip too. */
+  private readonly creations: Array<NewRows> = []
+  /** True if each run of the list's transaction selects the rows again, so that no snapshot is known to be the last. */
+  private selectsAgain = false
   private readonly opening = Promise.withResolvers<void>()
   private readonly ending = Promise.withResolvers<void>()
   private opened: Opened | undefined
@@ -67,6 +74,19 @@ export class ListWrite {
   onOpened(...opened: Opened): Selection["where"] {
     this.opened = opened
     this.opening.resolve()
+    return this.whereNow()
+  }
+
+  /** Takes the place of `onOpened` if the list is selected inside its transaction. */
+  onBegun(): void {
+    this.selectsAgain = true
+    this.opening.resolve()
+  }
+
+  /** Returns the `where` that selects the list's rows in a snapshot that has just got its timestamp. */
+  whereNow(): Selection["where"] {
+    for (const { created } of this.creations)
+      for (const packed of created) this.overtaken.add(mapKey(join(this.writer.rows, packed)))
     return this.overtaken.size === 0 ? this.where : (listed) => this.keeps(listed)
   }
 
@@ -87,13 +107,20 @@ export class ListWrite {
       const range = within(this.query.rowRange, { start: join(rows, claim.start), end: join(rows, claim.end) })
       if (Buffer.compare(range.start, range.end) === 0) return
       await this.opening.promise
-      return "isNewRow" in claim ? undefined : this.waitIfAny((view) => scanRows(view, range, undefined))
+      if ("created" in claim)
+        return this.selectsAgain && this.creations.push(claim) > overtakenMax ? this.ending.promise : undefined
+      // The keys that this write changes are unknown, so a rerun of the list could not skip them.
+      if (this.selectsAgain && !("onlyDeletes" in claim)) return this.ending.promise
+      return this.waitIfAny((view) => scanRows(view, range, undefined))
     }
     const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
     // On a standby, wait until the list has opened, because its first step brings the data up to date.
     if (access.mayBeStale?.() === true) await this.opening.promise
     await this.waitIfAny((view) => rowsAt(view, keys))
-    if (this.overtaken.size + keys.length > overtakenMax) await this.opening.promise
+    if (this.overtaken.size + keys.length > overtakenMax) {
+      await this.opening.promise
+      if (this.selectsAgain) return this.ending.promise
+    }
     if (this.opened === undefined) for (const key of keys) this.overtaken.add(mapKey(key))
   }
 

@@ -7,6 +7,7 @@ import { type Fields, isFields } from "../../schemas/withDefaults.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldOf, keyInInput } from "../definitions/keyFields.ts"
+import type { NewRows } from "../lists/ListWrite.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
 
@@ -56,10 +57,10 @@ export const lastIds = new WeakMap<RowWriter, number>()
  * Returns the write queue claim for new serial ids. All new ids will lie in this range, so the call is ordered with
  * other writes of any key that it may generate.
  */
-export const claimOfNewIds = (writer: RowWriter) => ({
+export const claimOfNewIds = (writer: RowWriter): NewRows => ({
   start: packKey([(lastIds.get(writer) ?? 0) + 1]),
   end: allKeys.end,
-  isNewRow: true
+  created: []
 })
 
 /**

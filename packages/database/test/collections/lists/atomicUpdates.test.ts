@@ -74,7 +74,66 @@ test("a list at the limit commits beside steady writers of its rows, and loses n
   expect([count, await changed(), await all().sum("hits")]).toEqual([rewrittenRowsMax, rewrittenRowsMax, hits])
 })
 
-test("with a limit, a row that stops matching leaves its place to a later row of the same transaction", async () => {
+/** Runs an update that pauses at its first row until `meanwhile` has ended. */
+const updateAround = (list, meanwhile: () => Promise<unknown>) => {
+  let pause: Promise<unknown> | undefined
+  gate = () => (pause ??= meanwhile())
+  return list.update((row) => ({ ...row, hits: 1 }))
+}
+let gate: () => Promise<unknown>
+const validate = async (value) => {
+  if (value.hits === 1) await gate()
+  return { value }
+}
+const gated = collection("gated", {
+  key: [Number],
+  keyFields: ["id"],
+  generate: "serial",
+  value: { "~standard": { version: 1, vendor: "test", validate } },
+  index: ["n"]
+})
+const hitIds = async () =>
+  (
+    await db
+      .in(gated)
+      .list({ where: (row) => row.hits === 1 })
+      .keys()
+  ).flat()
+
+test.each([
+  ["takes the place of the only row", [1], [2]],
+  ["joins the list", [], [1, 2]]
+])("an update changes the rows of one moment if another row %s", async (_, leaving, expected) => {
+  await db.in(gated).createMany([{ n: 1 }, { n: 0 }])
+  const other = world.process()
+  const count = await updateAround(db.in(gated).by("n", 1), () =>
+    other.transaction(async (tx) => {
+      for (const id of leaving) await tx.in(gated).patch(id, { n: 0 })
+      await tx.in(gated).patch(2, { n: 1 })
+    })
+  )
+  expect([count, await hitIds()]).toEqual([expected.length, expected])
+})
+
+test("a rerun skips the rows of later writes through the same db, but not those of others", async () => {
+  const table = db.in(gated)
+  await table.createMany([{ n: 1 }, { n: 0 }])
+  const other = world.process()
+  const [paused, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const updating = updateAround(table.by("n", 1), () => {
+    paused.resolve()
+    return written.promise
+  })
+  await paused.promise
+  await table.patch(2, { n: 1 })
+  await table.create({ n: 1 })
+  await table.createMany([{ n: 1 }, { n: 1 }])
+  await other.in(gated).create({ n: 1 })
+  written.resolve()
+  expect([await updating, await hitIds()]).toEqual([2, [1, 6]])
+})
+
+test("with a limit, a row that stops matching leaves its place to a later row of the same batch", async () => {
   await fill(10)
   const run = (change) => {
     let steps = 0
@@ -83,7 +142,7 @@ test("with a limit, a row that stops matching leaves its place to a later row of
       if (++steps === 2) await db.in(rows).patch([1], { n: 5 })
       return world.store.transaction(body, options)
     }
-    return world.process({}, { transaction }).in(rows).by("n", 0, { limit: 3 }).update(change)
+    return world.process({}, { transaction }).in(rows).by("n", 0, { limit: 3 }).update(change, { batchSize: 3 })
   }
   expect((await failure(run(raiseUntil(3)))).key).toEqual([3])
   expect(await changed()).toBe(0)
