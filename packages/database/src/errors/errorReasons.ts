@@ -117,7 +117,7 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
     "A key, a value, a request or its reply exceeds a size limit of the stores, or a sort or a grouping exceeds its bound.",
   "too-many-calls": "This client has too many open calls. Wait for some of them.",
   contention:
-    "Other transactions have written or locked the same key until this one had no time or attempt left (`conflict` or `deadline`).",
+    "Other transactions have written or locked the same key, or rows that it reads have kept expiring, until this one had no time or attempt left (`conflict` or `deadline`).",
   "missing-right": "The cluster has authenticated this client, but the client lacks the right for the request.",
   "in-use": "Another store or process holds the directory or the port.",
   damaged: "Data without another replica, or a file of a backup, is corrupt or missing.",

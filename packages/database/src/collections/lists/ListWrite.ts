@@ -13,14 +13,9 @@ import { read, smallReadMax } from "../../store/read.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"
 import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
+import type { NewRows } from "../writes/NewRows.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 import type { Selection } from "./selectRows.ts"
-
-/** The claim of a write that creates rows in the range, and changes no existing rows. */
-export interface NewRows extends Range {
-  /** The packed keys of the new rows. Each run of the write's transaction sets them before its commit. */
-  created: Iterable<Uint8Array>
-}
 
 /** The rows that a write claims in the write queue. `onlyDeletes` means that the write cannot add a row to a list. */
 export type RowClaim = Claim | ListWrite | NewRows | (Range & { readonly onlyDeletes: true })

@@ -7,7 +7,7 @@ import { type Fields, isFields } from "../../schemas/withDefaults.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldOf, keyInInput } from "../definitions/keyFields.ts"
-import type { NewRows } from "../lists/ListWrite.ts"
+import type { NewRows } from "./NewRows.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
 

@@ -1,0 +1,7 @@
+import type { Range } from "@reefkv/format/internal"
+
+/** The claim of a write that creates rows in the range, and changes no existing rows. */
+export interface NewRows extends Range {
+  /** The packed keys of the new rows. Each run of the write's transaction sets them before its commit. */
+  created: Iterable<Uint8Array>
+}
