@@ -8,6 +8,8 @@ import { lowerThresholds, shrinkBy } from "./thresholds.ts"
 lowerThresholds()
 /** The warnings that only repeat an event, which is judged itself. Some events are printed even with a listener. */
 const repeated = new Set<string>()
+// Replace the runtime's listener, which prints. The test judges each warning, and any output is a fault.
+process.removeAllListeners("warning")
 process.on("warning", ({ message }) => repeated.has(message) || process.send({ event: { type: "warning", message } }))
 // A test that was killed must leave no process behind. After `close`, the process has to end by itself.
 process.on("disconnect", () => app === undefined || process.exit(1))
