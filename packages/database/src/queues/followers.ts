@@ -56,7 +56,7 @@ const remove = async (rows: QueueRows, stored: Stored | undefined): Promise<void
 
 /**
  * `sender` is the message whose job makes the call. The call sends a successor if that message has the id, and always
- * if it is `job.again`. Deletes the message whose place the successor takes.
+ * if `isAgain` says that the id is the job's own. Deletes the message whose place the successor takes.
  */
 export const admit = async (
   rows: QueueRows,

@@ -10,6 +10,9 @@ import type { Serial } from "@reefkv/format/internal"
 
 export interface CallingJob {
   readonly serial: Serial
+  /** The name of the queue and the id of the message. A job that a copy of 0.13 runs has neither. */
+  readonly queue?: string
+  readonly id?: string | undefined
   /** Aborted when the job times out. */
   readonly timedOut: AbortSignal | undefined
 }
@@ -21,7 +24,7 @@ interface Shared {
 
 /**
  * The context is kept on the global object, because a handler can call a database that another copy of the package has
- * opened. Increase the number whenever `CallingJob` changes.
+ * opened. Increase the number whenever another release could misread `CallingJob`.
  */
 const key = Symbol.for("reefkv/callingJob/1")
 const holder: typeof globalThis & { [key]?: Shared } = globalThis
@@ -46,7 +49,7 @@ export const inCallingJob = <Tx, A>(body: (tx: Tx) => A): ((tx: Tx) => A) => {
   }
 }
 
-export const callingJobSerial = (): Serial | undefined => shared.context?.getStore()?.serial
+export const callingJob = (): CallingJob | undefined => shared.context?.getStore()
 
 /**
  * Returns the timeout signal of the calling job. Returns undefined once the job has timed out, so that its handler can

@@ -308,3 +308,30 @@ test("a handler's send with the id of another running job is an ordinary send", 
   await pause(60_000)
   expect(log).toEqual(["first", "other", "second"])
 })
+
+test("a handler's send with its own id also takes that place after done", async () => {
+  const worker = start()
+  const finish = (job) => async (tx) => {
+    await job.done(tx)
+    await tx.in(work).send("successor", { id: job.id })
+  }
+  const { log } = logged((job) => pause(200).then(() => worker.db.transaction(finish(job))), {}, worker)
+  await sendDuring()
+  await pause(60_000)
+  expect(log.filter((line) => line !== "end")).toEqual(["first", "successor"])
+})
+
+test("a handler that runs again sends no second successor while the first one runs", async () => {
+  const { jobs } = start()
+  const log = []
+  const handle = async ({ id, postpone, value }) => {
+    log.push(value)
+    if (value === "successor") return pause(5_000)
+    await jobs.send("successor", { id })
+    if (log.length < 3) await postpone("1s")
+  }
+  jobs.consume(handle, { concurrency: 5 })
+  await jobs.send("first", { id: "x" })
+  await pause(60_000)
+  expect(log).toEqual(["first", "successor", "first"])
+})
