@@ -61,3 +61,9 @@ export const onAlive = (reader: ExpiryReader, key: Uint8Array, expiresMs: number
 export const onOwnExpiry = (txn: ExpiryReader, key: Uint8Array, expiresMs: number): void => {
   expiriesOf(txn.inner ?? txn)?.own.set(mapKey(key), expiresMs)
 }
+
+/** Lets the transaction commit although rows that it has read have expired since its start, as a single call may. */
+export const ignoreExpiries = (txn: ExpiryReader): void => {
+  const expiries = expiriesOf(txn.inner ?? txn)
+  if (expiries !== undefined) expiries.firstMs = Number.NEGATIVE_INFINITY
+}

@@ -190,3 +190,35 @@ test("patch works as the callback of map", async () => {
   await fill(2)
   expect(await Promise.all([{ n: 1 }, { hits: 1 }].map(all().patch))).toEqual([2, 2])
 })
+
+test("a list's update commits in one run although its rows expire meanwhile, and they stay expired", async () => {
+  const slow = collection("slow", { key: [Number], value: { "~standard": { version: 1, vendor: "test", validate } } })
+  let runs = 0
+  async function validate(value) {
+    if (value.id === 99 && value.n === 1 && ++runs) await world.clock.pause(150)
+    return { value }
+  }
+  // The first cleanup must be over, because its deletes would conflict with the update.
+  await db.in(slow).get(0)
+  await world.clock.pause(1_000)
+  for (let id = 0; id < 100; id++) await db.in(slow).put(id, { id, n: 0 }, { ttl: `${100 * (id + 1)}ms` })
+  expect([await db.in(slow).list().update(raise), runs]).toEqual([100, 1])
+  expect([await db.in(slow).get(0), await db.in(slow).get(99)]).toEqual([undefined, { id: 99, n: 1 }])
+})
+
+test("a later list write does not overtake a list that has yet to commit", async () => {
+  const gate = Promise.withResolvers()
+  const validate = async (value) => (value.hit ? gate.promise.then(() => ({ value })) : { value })
+  const gated = collection("gated", { key: [Number], value: { "~standard": { version: 1, vendor: "test", validate } } })
+  const table = db.in(gated)
+  await table.putMany([
+    [1, { n: 1 }],
+    [9, { n: 0 }]
+  ])
+  const first = table.list({ where: ({ n }) => n === 1 }).patch({ hit: true })
+  await world.clock.pause(30)
+  const second = table.list({ from: [5] }).patch({ n: 1 })
+  await world.clock.pause(80)
+  gate.resolve()
+  expect([await first, await second, await table.list().values()]).toEqual([1, 1, [{ n: 1, hit: true }, { n: 1 }]])
+})
