@@ -52,8 +52,6 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "network-client/txn/commit/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
   "network-client/txn/commit/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
   "wire/replies/Budget.SMALL_REPLY_BYTES": ["value", "point-reads"],
-  // Only 0.8 frees buffers from this size on. Later releases do so from `ownedBytesMin`, which both sizes exceed.
-  "wire/items.releasedBytesMin": ["total", "backup"],
   "grpc/http2/frames.frameBytesMax": ["value", "point-writes"],
   "grpc/http2/frames.receiveWindow": ["value", "point-writes"],
   "server/store/transport/raftFrames.FRAME_BYTES_MAX": ["value", "raw-keys"],
