@@ -298,13 +298,14 @@ describe("writes", () => {
     })
   })
 
-  test("leave out a row that has expired since it was read", async () => {
+  test("count a row that expires during the call, and leave it expired", async () => {
     await fill([0], "1s")
     const where = () => {
       world.block(1_100)
       return true
     }
-    expect(await db.in(posts).by("user", "u0", { where }).patch({ at: -1 })).toBe(3)
+    expect(await db.in(posts).by("user", "u0", { where }).patch({ at: -1 })).toBe(4)
+    expect([await db.in(posts).get(0), await db.in(posts).by("at", -1).count()]).toEqual([undefined, 3])
   })
 
   test("refuse a bound that is undefined, as clear does", async () => {
