@@ -321,6 +321,43 @@ test("a handler's send with its own id also takes that place after done", async 
   expect(log.filter((line) => line !== "end")).toEqual(["first", "successor"])
 })
 
+const successors = {
+  again: (job) => job.again("successor"),
+  send: ({ id }, jobs) => jobs.send("successor", { id })
+}
+
+test.each(Object.keys(successors).flatMap((how) => ["0s", "5s"].map((delay) => [how, delay])))(
+  "a successor by %s does not replace a message with keepId that was sent after done, with a delay of %s",
+  async (how, delay) => {
+    const worker = start()
+    const log = []
+    const handle = async (job) => {
+      log.push(job.value)
+      if (job.value !== "first") return pause(2_000)
+      await worker.db.transaction(job.done)
+      await pause(1_000)
+      await successors[how](job, worker.jobs)
+    }
+    worker.jobs.consume(handle, { concurrency: 5 })
+    const { jobs } = start()
+    await jobs.send("first", { id: "x" })
+    await pause(200)
+    await jobs.send("reserved", { id: "x", keepId: "1d", delay })
+    await pause(20_000)
+    await jobs.send("duplicate", { id: "x", keepId: "1d" })
+    await pause(60_000)
+    expect(log).toEqual(["first", "reserved"])
+  }
+)
+
+test.each(Object.keys(agains))("a successor replaces a kept message with keepId: %s", async (how) => {
+  const worker = start()
+  const { log } = logged((job) => pause(200).then(() => agains[how](job, worker.db)), {}, worker)
+  await sendDuring({}, { keepId: "1d" })
+  await pause(60_000)
+  expect(log.filter((line) => line !== "end")).toEqual(["first", "next"])
+})
+
 test("a handler that runs again sends no second successor while the first one runs", async () => {
   const { jobs } = start()
   const log = []
