@@ -176,7 +176,7 @@ test.each(Object.keys(agains).flatMap((how) => lanes.map((lane) => [how, lane]))
   }
 )
 
-test("again after done is not dropped if the kept message has started in between", async () => {
+test.each([{}, { keepId: "1d" }])("again after done follows a kept message that has started: %j", async (second) => {
   const { db, jobs } = start()
   const log = []
   const handle = async (job) => {
@@ -190,7 +190,7 @@ test("again after done is not dropped if the kept message has started in between
     await job.again("fork")
   }
   jobs.consume(handle, { concurrency: 5 })
-  await sendDuring()
+  await sendDuring({}, second)
   await pause(2_000)
   expect(log).toEqual(["first", "second", "end", "next"])
 })
@@ -326,14 +326,14 @@ const successors = {
   send: ({ id }, jobs) => jobs.send("successor", { id })
 }
 
-test.each(Object.keys(successors).flatMap((how) => ["0s", "5s"].map((delay) => [how, delay])))(
-  "a successor by %s does not replace a message with keepId that was sent after done, with a delay of %s",
-  async (how, delay) => {
+test.each(Object.keys(successors))(
+  "a successor by %s does not replace a waiting message with keepId that was sent after done",
+  async (how) => {
     const worker = start()
     const log = []
     const handle = async (job) => {
       log.push(job.value)
-      if (job.value !== "first") return pause(2_000)
+      if (job.value !== "first") return
       await worker.db.transaction(job.done)
       await pause(1_000)
       await successors[how](job, worker.jobs)
@@ -342,7 +342,7 @@ test.each(Object.keys(successors).flatMap((how) => ["0s", "5s"].map((delay) => [
     const { jobs } = start()
     await jobs.send("first", { id: "x" })
     await pause(200)
-    await jobs.send("reserved", { id: "x", keepId: "1d", delay })
+    await jobs.send("reserved", { id: "x", keepId: "1d", delay: "5s" })
     await pause(20_000)
     await jobs.send("duplicate", { id: "x", keepId: "1d" })
     await pause(60_000)
