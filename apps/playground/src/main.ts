@@ -18,7 +18,14 @@ import {
   startLocalCluster,
   storeEventLine
 } from "@reefkv/process"
-import { encodingFlag, engineFlag, engineText, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
+import {
+  encodingFlag,
+  engineFlag,
+  engineText,
+  readSharedConfig,
+  sharedConfigFlag,
+  textFlag
+} from "@reefkv/process/internal"
 import { changeOf, makeFirstReport } from "@reefkv/server"
 import { counted } from "@reefkv/wire/internal"
 import { Clock, Effect, FileSystem, Option } from "effect"
@@ -59,12 +66,12 @@ const flags = {
     Flag.map(Number)
   ),
   engine: engineFlag(". The default is sqlite").pipe(Flag.optional),
-  data: Flag.String("data").pipe(
+  data: textFlag("data").pipe(
     Flag.withDescription("The data directory. The default is a temporary directory, which is deleted at the end"),
     Flag.map(expandHome),
     Flag.optional
   ),
-  load: Flag.String("load").pipe(
+  load: textFlag("load").pipe(
     Flag.withDescription(
       "The data to load: cities, none, or a file whose lines have a key, a tab and a value. Quotes are kept unless a spreadsheet has clearly added them: around a key, or around doubled quotes, a tab or a line break. The default is cities, or none with API version v1"
     ),
@@ -87,7 +94,7 @@ const flags = {
     ),
     Flag.optional
   ),
-  tls: Flag.String("tls").pipe(
+  tls: textFlag("tls").pipe(
     Flag.withDescription("Use TLS with the certificates in this folder. They are created if they do not exist"),
     Flag.map(expandHome),
     Flag.optional

@@ -222,7 +222,7 @@ const readEnv = (table: Table, { env }: Sources, written: Map<string, Written>, 
 const readFlags = (table: Table, { flags }: Sources, written: Map<string, Written>, problems: Array<string>): void => {
   const known = names(table)
   for (const [name, value] of Object.entries(flags ?? {})) {
-    if (known.has(name)) written.set(name, { text: value, where: `flag --${name}` })
+    if (known.has(name)) written.set(name, { text: value, where: `flag --${name}`, isFlag: true })
     else problems.push(`unknown flag --${name}${suggestion(name, known.keys())}`)
   }
 }

@@ -38,7 +38,7 @@ export const nodeKeys = {
     ),
     peers: list(
       [],
-      "The addresses of the nodes that create the cluster. Give each of them the same list. If the list is empty, this node creates a cluster alone. A node that joins later lists running nodes. If it lists three or more and not itself, it is an extra node, which can be stopped for good at any time. The short flag is --peers."
+      "The addresses of the nodes that create the cluster. Give each of them the same list. Without it, this node creates a cluster alone. A node that joins later lists running nodes. If it lists three or more and not itself, it is an extra node, which can be stopped for good at any time. The short flag is --peers."
     ),
     schedulers: choice(
       ["3", "5"],

@@ -19,11 +19,11 @@ const completeSchedule = (given: Partial<SchedulerConfig>) => completeSchedulerC
 export const schedulerKeys = {
   server: {
     addr: text("127.0.0.1:2379", "The address to listen on. One port serves gRPC, etcd requests and HTTP/1.1."),
-    advertiseAddr: text("", "The address to which stores and clients connect. If it is empty, they use addr."),
+    advertiseAddr: text("", "The address to which stores and clients connect. Without it, they use addr."),
     name: text("scheduler-1", "The name of this scheduler, which clients see in the list of members."),
     initialCluster: list(
       [],
-      "All members of the scheduler group, including this one, each as name=host:port or host:port. If the list is empty, the scheduler runs alone."
+      "All members of the scheduler group, including this one, each as name=host:port or host:port. Without it, the scheduler runs alone."
     ),
     leaderLease: flag(
       true,
@@ -53,7 +53,7 @@ export const schedulerKeys = {
     ),
     locationLabels: list(
       d.locationLabels,
-      'The labels that describe a store\'s location, the largest unit first, such as "zone,host". The replicas of a region are placed in different locations. If the list is empty, the label host is used.'
+      'The labels that describe a store\'s location, the largest unit first, such as "zone,host". The replicas of a region are placed in different locations. Without it, the label host is used.'
     ),
     isolationLevel: text(
       d.isolationLevel,

@@ -17,7 +17,7 @@ export const securityKeys = {
   ),
   certAllowedCn: list(
     [],
-    "The common names of the certificates that are accepted. Include those of the stores and schedulers. If the list is empty, all names are accepted."
+    "The common names of the certificates that are accepted. Include those of the stores and schedulers. Without it, all names are accepted."
   ),
   rightsPath: text(
     "",

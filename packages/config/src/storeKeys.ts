@@ -40,7 +40,7 @@ export const singleStoreKeys = [
 export const storeKeys = {
   server: {
     addr: text("127.0.0.1:20160", "The address to listen on for clients and other stores (gRPC)."),
-    advertiseAddr: text("", "The address to which clients and other stores connect. If it is empty, they use addr."),
+    advertiseAddr: text("", "The address to which clients and other stores connect. Without it, they use addr."),
     statusAddr: text(
       "127.0.0.1:20180",
       "The HTTP address of /status, /metrics and /config. If it is empty, they are not served."

@@ -1,22 +1,22 @@
 /** The flags of all commands that read or write a backup: the encryption keys and the S3 server. */
 
+import { textFlag } from "@reefkv/process/internal"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { withCtlErrors } from "./backup/withCtlErrors.ts"
 import { backups } from "./openEndpoint.ts"
-import { warnOfUnused } from "./unusedFlags.ts"
 
 const oldKeysMax = 64
 
 const optionalText = (name: string, description: string) =>
-  Flag.String(name).pipe(Flag.withDescription(description), Flag.optional)
+  textFlag(name).pipe(Flag.withDescription(description), Flag.optional)
 
 export const archiveFlags = {
   keyFile: optionalText(
     "key-file",
     "The file with the key that encrypts the backup. The default is the key in REEFKV_BACKUP_KEY"
   ),
-  oldKeyFiles: Flag.String("old-key-file").pipe(
+  oldKeyFiles: textFlag("old-key-file").pipe(
     Flag.withDescription(
       "A file with an earlier key, which only decrypts. You can repeat the flag. The default is the keys in REEFKV_BACKUP_OLD_KEYS"
     ),
@@ -38,10 +38,6 @@ export interface ArchiveFlags {
 
 /** Reads the key files. The credentials for S3 come only from the environment. */
 export const accessOf = Effect.fnUntraced(function* ({ keyFile, oldKeyFiles, s3Endpoint, s3Region }: ArchiveFlags) {
-  yield* warnOfUnused("because it is empty", {
-    "s3-endpoint": Option.contains(s3Endpoint, ""),
-    "s3-region": Option.contains(s3Region, "")
-  })
   const keys = yield* (yield* backups).readKeyFiles(Option.getOrUndefined(keyFile), oldKeyFiles)
   return { ...keys, s3: { endpoint: Option.getOrUndefined(s3Endpoint), region: Option.getOrUndefined(s3Region) } }
 }, withCtlErrors)

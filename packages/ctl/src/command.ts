@@ -35,7 +35,7 @@ import { unsafe } from "./commands/unsafe.ts"
 import { versions } from "./commands/versions.ts"
 import { connections } from "./connections.ts"
 import { root } from "./root.ts"
-import { warnOfRootFlags } from "./unusedFlags.ts"
+import { checkRootFlags } from "./unusedFlags.ts"
 
 const groups = [
   status,
@@ -102,6 +102,6 @@ const prompt = makePrompt(Completions.fromCommand(lines), Command.runWith(lines,
 export const ctl = root.pipe(
   Command.withSubcommands([prompt, ...groups]),
   (command) => Command.provide(command, (input) => connections(input)),
-  (command) => Command.provideEffectDiscard(command, (input) => warnOfRootFlags(input)),
+  (command) => Command.provideEffectDiscard(command, (input) => checkRootFlags(input)),
   Command.provideEffectDiscard(Shell.use(({ mustFinish }) => mustFinish))
 )

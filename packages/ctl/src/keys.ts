@@ -1,5 +1,6 @@
 /** Converts keys and values between the command line and bytes. A value has no escapes: it is stored as given. */
 
+import { textFlag } from "@reefkv/process/internal"
 import { fullBoundText, keyText, parseKeyText, printable, textOf, WireError } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Argument, Flag } from "effect/cli"
@@ -41,4 +42,4 @@ export const bytesJson = <Name extends string>(name: Name, bytes: Uint8Array) =>
 
 export const bytesArgument = (name: string) => Argument.String(name).pipe(Argument.mapTryCatch(parseBytes, messageOf))
 
-export const bytesFlag = (name: string) => Flag.String(name).pipe(Flag.mapTryCatch(parseBytes, messageOf))
+export const bytesFlag = (name: string) => textFlag(name).pipe(Flag.mapTryCatch(parseBytes, messageOf))

@@ -1,8 +1,9 @@
 /** The root command, with the flags and helpers that all commands share. */
 
 import { expandHome, Shell } from "@reefkv/process"
+import { textFlag } from "@reefkv/process/internal"
 import { terminalJson, terminalText } from "@reefkv/wire"
-import { Config, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import { CtlError } from "./CtlError.ts"
 import { tlsFlags, tokenFlag } from "./connections.ts"
@@ -14,25 +15,20 @@ import { usualAddress } from "./unusedFlags.ts"
 export const root = Command.make("ctl").pipe(
   Command.withDescription("Inspect and change a ReefKV cluster"),
   Command.withSharedFlags({
-    pd: Flag.String("pd").pipe(
+    pd: textFlag("pd", "REEFKV_PD").pipe(
       Flag.withDescription(
         "The address of a scheduler (PD) as host:port, or several separated by commas. The variable REEFKV_PD overrides the default"
       ),
-      Flag.withFallbackConfig(Config.NonEmptyString("REEFKV_PD")),
       Flag.withDefault(usualAddress)
     ),
-    data: Flag.String("data").pipe(
+    data: textFlag("data").pipe(
       Flag.withDescription(
         "Use the embedded database in this directory instead of a cluster. Only the commands that read and write data accept it"
-      ),
-      Flag.filter(
-        (path) => path !== "",
-        () => "a directory; the value is empty"
       ),
       Flag.map(expandHome),
       Flag.optional
     ),
-    keyspace: Flag.String("keyspace").pipe(
+    keyspace: textFlag("keyspace").pipe(
       Flag.withDescription("The keyspace to use in a cluster with API version v2. The default is the keyspace DEFAULT"),
       Flag.optional
     ),

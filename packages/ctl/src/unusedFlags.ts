@@ -1,22 +1,21 @@
-/**
- * Warns about flags that have no effect in the given combination. An error instead would break scripts that pass such
- * flags harmlessly.
- */
-import { Console, Effect, Option } from "effect"
+/** Refuses flags that would have no effect in the given combination, because the user expects one. */
+import { terminalLine } from "@reefkv/wire"
+import { Effect, Option } from "effect"
+import { CtlError } from "./CtlError.ts"
+
+export const usageError = (message: string) => new CtlError({ message: terminalLine(message), exitCode: 2 })
 
 /**
- * Warns about each flag in `flags` that is set. `flags` maps flag names to values; a switch counts as set if it is
- * true.
+ * Fails with a usage error if any flag in `given` is set. `given` maps the names that the user types to their values; a
+ * switch counts as set if it is true.
  */
-export const warnOfUnused = (
+export const refuseGiven = (
   why: string,
-  flags: Readonly<Record<string, boolean | Option.Option<unknown>>>
-): Effect.Effect<void> =>
-  Effect.forEach(
-    Object.entries(flags).filter(([, value]) => (typeof value === "boolean" ? value : Option.isSome(value))),
-    ([name]) => Console.error(`warning: --${name} is not used ${why}`),
-    { discard: true }
-  )
+  given: Readonly<Record<string, boolean | Option.Option<unknown>>>
+): Effect.Effect<void, CtlError> => {
+  const found = Object.entries(given).find(([, value]) => (typeof value === "boolean" ? value : Option.isSome(value)))
+  return found === undefined ? Effect.void : Effect.fail(usageError(`${found[0]} ${why}`))
+}
 
 export const usualAddress = "127.0.0.1:2379"
 
@@ -25,19 +24,13 @@ type RootFlags = { readonly pd: string } & Readonly<
   Record<"data" | "keyspace" | (typeof secrets)[number], Option.Option<string>>
 >
 
-export const warnOfRootFlags = Effect.fnUntraced(function* (flags: RootFlags) {
-  const variable = (name: string) => process.env[`REEFKV_${name.toUpperCase()}`] || undefined
-  if (Option.isSome(flags.data)) {
-    // Do not warn about values from environment variables, which may be set for other commands.
-    const given = Object.fromEntries(
-      secrets.map((name) => [name, Option.getOrUndefined(flags[name]) !== variable(name)])
-    )
-    yield* warnOfUnused("with --data", {
-      ...given,
-      keyspace: flags.keyspace,
-      pd: flags.pd !== (variable("pd") ?? usualAddress)
-    })
-  } else if (process.env["REEFKV_PD"] === "" && flags.pd === usualAddress) {
-    yield* Console.error(`warning: REEFKV_PD is empty, so the address is ${usualAddress}`)
-  }
-})
+/** Refuses the flags of a cluster beside `--data`. Their variables are accepted, because other commands may need them. */
+export const checkRootFlags = (flags: RootFlags): Effect.Effect<void, CtlError> => {
+  if (Option.isNone(flags.data)) return Effect.void
+  const variable = (name: string) => process.env[`REEFKV_${name.toUpperCase()}`]
+  return refuseGiven("is for a cluster, and cannot be used with --data", {
+    "--pd": flags.pd !== (variable("pd") ?? usualAddress),
+    "--keyspace": flags.keyspace,
+    ...Object.fromEntries(secrets.map((name) => [`--${name}`, Option.getOrUndefined(flags[name]) !== variable(name)]))
+  })
+}

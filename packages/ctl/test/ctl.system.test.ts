@@ -160,7 +160,7 @@ describe("a cluster with API V2", () => {
       expect.stringMatching(/^the safe point is \d+; the stores delete/)
     ])
     const rawOnly = await startCluster({ apiVersion: "V1TTL" })
-    expect(await runAt(rawOnly.address, "gc")).toMatch(/^KvError: .*serves raw requests only/)
+    expect(await runAt(rawOnly.address, "gc", "--keep-minutes", "10")).toMatch(/^KvError: .*serves raw requests only/)
   })
 
   test("versions shows what a store has of a transactional key", async () => {

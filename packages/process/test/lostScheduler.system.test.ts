@@ -21,7 +21,7 @@ test("a scheduler without its data directory takes over the stores of its cluste
   await scheduler.restart({ "recovery.cluster-id": clusterId })
   // The data directory is now that of the cluster, so the key is needed only once.
   await scheduler.kill()
-  await scheduler.restart({ "recovery.cluster-id": "" })
+  await scheduler.restart({ "recovery.cluster-id": undefined })
   await Promise.all(stores.map((store) => store.restart()))
 
   await using kv = await connect(scheduler.address, { apiVersion: "V1" })

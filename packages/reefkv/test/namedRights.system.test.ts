@@ -234,7 +234,7 @@ test.each(versions)(
       "resend fax first",
       "resend fax --all",
       "discard fax first",
-      "discard fax --all"
+      "discard fax --all --count 100"
     ]) {
       expect(await ctl(reader, `queue ${line}`)).toContain("permission denied")
     }

@@ -1,6 +1,7 @@
 /** `backup <folder>`. */
 
 import { bytesText, plural } from "@reefkv/backup/internal/data"
+import { textFlag } from "@reefkv/process/internal"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"
@@ -11,7 +12,7 @@ import { CtlError } from "../CtlError.ts"
 import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
-import { warnOfUnused } from "../unusedFlags.ts"
+import { refuseGiven } from "../unusedFlags.ts"
 import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
 import { verifyBackup } from "./verifyBackup.ts"
 
@@ -30,7 +31,7 @@ export const backup = Command.make(
       Argument.withDescription("After the word verify: a manual or continuous backup to read through and check"),
       Argument.optional
     ),
-    since: Flag.String("since").pipe(
+    since: textFlag("since").pipe(
       Flag.withDescription("The location of the previous backup. The new backup stores only the changes since then"),
       Flag.optional
     ),
@@ -47,11 +48,21 @@ export const backup = Command.make(
   Effect.fnUntraced(
     function* ({ folder, jobs, keepHours, since, verified, ...flags }) {
       if (![folder, ...Option.toArray(verified), ...Option.toArray(since)].some((place) => /^\s*s3:/i.test(place))) {
-        yield* warnOfUnused("for a folder", { "s3-endpoint": flags.s3Endpoint, "s3-region": flags.s3Region })
+        yield* refuseGiven("is for s3://, and cannot be used with a folder", {
+          "--s3-endpoint": flags.s3Endpoint,
+          "--s3-region": flags.s3Region
+        })
       }
       if (Option.isSome(verified)) {
-        const { follow, forget, keep, machine } = flags
-        yield* warnOfUnused("by backup verify", { follow, forget, keep, "keep-hours": keepHours > 0, machine, since })
+        yield* refuseGiven("cannot be used with backup verify", {
+          "--follow": flags.follow,
+          "--forget": flags.forget,
+          "--interval": flags.interval,
+          "--keep": flags.keep,
+          "--keep-hours": keepHours > 0,
+          "--machine": flags.machine,
+          "--since": since
+        })
         if (folder === "verify") return yield* verifyBackup(verified.value, yield* accessOf(flags))
         return yield* new CtlError({
           message: "backup takes one folder. To check a backup, run: ctl backup verify ARCHIVE",

@@ -6,6 +6,7 @@ import { isIP } from "node:net"
 import { hostname } from "node:os"
 import { readPem } from "@reefkv/grpc"
 import { authorityDays, filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
+import { textFlag } from "@reefkv/process/internal"
 import { counted, messageOf } from "@reefkv/wire/internal"
 import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -24,7 +25,7 @@ const hostName = /^(?:\*\.)?[\w.-]+$/
 const taken = ["ca", "server", "token"]
 
 const listFlag = (name: string, description: string, defaultText: string) =>
-  Flag.String(name).pipe(
+  textFlag(name).pipe(
     Flag.withDescription(`${description}, separated by commas`),
     Flag.withDefault(defaultText),
     Flag.map((text) => text.split(",").flatMap((one) => (one.trim() === "" ? [] : [one.trim()])))

@@ -18,6 +18,7 @@ import {
   timeText,
   valueText
 } from "@reefkv/format/internal/browse"
+import { textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -103,7 +104,7 @@ export const rows = Command.make(
       ),
       Argument.variadic()
     ),
-    index: Flag.String("index").pipe(
+    index: textFlag("index").pipe(
       Flag.withDescription("Search by the index on this field. Separate the fields of a compound index with commas"),
       Flag.optional
     ),

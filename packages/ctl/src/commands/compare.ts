@@ -1,7 +1,9 @@
 /** `compare <other>`: checks whether two databases have the same data. */
+
 import { existsSync, realpathSync } from "node:fs"
 import { plural } from "@reefkv/backup/internal/data"
 import { expandHome } from "@reefkv/process"
+import { textFlag } from "@reefkv/process/internal"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"
@@ -18,7 +20,7 @@ export const compare = Command.make(
     other: Argument.String("other").pipe(
       Argument.withDescription("The directory of the other database, or the address of its scheduler as host:port")
     ),
-    otherKeyspace: Flag.String("other-keyspace").pipe(
+    otherKeyspace: textFlag("other-keyspace").pipe(
       Flag.withDescription("The keyspace of the other cluster, if it has API version v2. The default is DEFAULT"),
       Flag.optional
     )

@@ -12,8 +12,9 @@ import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { rangeFlags } from "../flags.ts"
 import { openData } from "../openEndpoint.ts"
 import { printJson } from "../root.ts"
-import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
+import { collectionFlags } from "../rowFiles/common.ts"
 import { exportCollection } from "../rowFiles/exportCollection.ts"
+import { refuseGiven } from "../unusedFlags.ts"
 
 /** Returns the JSON field for a key or value: as text if the bytes are valid text, otherwise as hex in `<name>_hex`. */
 const part = (name: "key" | "value", bytes: Uint8Array) => {

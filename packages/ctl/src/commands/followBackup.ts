@@ -2,11 +2,13 @@
  * `backup --follow` runs a continuous backup in this process. `backup --forget` removes a stopped backup from the
  * status.
  */
+
 import { createHash } from "node:crypto"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
 import type { Archive, BackupEndpoint } from "@reefkv/backup/internal"
 import { Shell } from "@reefkv/process"
+import { textFlag } from "@reefkv/process/internal"
 import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
 import { terminalLine } from "@reefkv/wire"
 import { messageOf, parseDuration } from "@reefkv/wire/internal"
@@ -38,19 +40,19 @@ export const followFlags = {
     "follow",
     "Keep running, and send every change to the archive: a continuous backup. Ctrl-C uploads the remaining changes and stops"
   ),
-  keep: Flag.String("keep").pipe(
+  keep: textFlag("keep").pipe(
     Flag.withDescription(
       "With --follow: the retention period. Any moment within it can be restored. The default is 30d"
     ),
     Flag.optional
   ),
-  interval: Flag.String("interval").pipe(
+  interval: textFlag("interval").pipe(
     Flag.withDescription("With --follow: the time between two uploads of changes. The default is 750ms"),
     Flag.optional
   ),
   // The user must name the machine, because an empty folder on a second machine looks the same as an emptied folder in
   // a new container.
-  machine: Flag.String("machine").pipe(
+  machine: textFlag("machine").pipe(
     Flag.withDescription(
       "With --follow: a permanent name for this machine. Use it if several machines back up to local folders with the same path"
     ),
@@ -250,7 +252,6 @@ export const continuousBackup = Effect.fnUntraced(function* (
   if (!flags.follow && Option.isSome(flags.keep)) return yield* usage("--keep needs --follow")
   if (!flags.follow && Option.isSome(flags.interval)) return yield* usage("--interval needs --follow")
   if (!flags.follow && Option.isSome(flags.machine)) return yield* usage("--machine needs --follow")
-  if (Option.getOrUndefined(flags.machine) === "") return yield* usage("--machine needs a name")
   if (hasManualFlags) return yield* usage("--since and --keep-hours are for a manual backup, not for a continuous one")
   const { continuousLocation, isFolder, openLocation } = yield* backups
   if (Option.isSome(flags.machine) && (Option.isSome((yield* root).data) || !isFolder(location))) {

@@ -3,8 +3,9 @@
 import { createReadStream } from "node:fs"
 import * as NodeStream from "@effect/platform-node/NodeStream"
 import { Batch, plural } from "@reefkv/backup/internal/data"
+import type { KvError } from "@reefkv/client"
 import { encodingFlag } from "@reefkv/process/internal"
-import { hex, type Item, TextError, TextReader } from "@reefkv/wire"
+import { hex, type Item, keyText, TextError, TextReader } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -16,8 +17,9 @@ import { parseImportLine } from "../importLine.ts"
 import { openData } from "../openEndpoint.ts"
 import { ResentKeys } from "../ResentKeys.ts"
 import { print } from "../root.ts"
-import { collectionFlags, refuseGiven } from "../rowFiles/common.ts"
+import { collectionFlags } from "../rowFiles/common.ts"
 import { importCollection, rowFlags } from "../rowFiles/importCollection.ts"
+import { refuseGiven } from "../unusedFlags.ts"
 
 /** The number of 64 KiB reads that are passed on together. */
 const chunksAtOnce = 16
@@ -51,7 +53,6 @@ export const importLines = Command.make(
     yield* refuseGiven("needs --collection", {
       "--format": flags.format,
       "--definition": flags.definition,
-      "--overwrite": flags.overwrite,
       "--from-line": flags.fromLine,
       "--key-fields": flags.keyFields,
       "--type": flags.type.length > 0,
@@ -92,7 +93,19 @@ export const importLines = Command.make(
       const onResent = (): void => {
         wasResent = true
       }
-      return data.write(distinct, onResent).pipe(
+      const storing: Effect.Effect<unknown, CtlError | KvError> =
+        flags.overwrite || data.insert === undefined
+          ? data.write(distinct, onResent)
+          : Effect.flatMap(data.insert(distinct, onResent), (key) =>
+              key === undefined
+                ? Effect.void
+                : Effect.fail(
+                    new CtlError({
+                      message: `the key ${keyText(key)} has another value. To replace it, add --overwrite`
+                    })
+                  )
+            )
+      return storing.pipe(
         Effect.andThen(
           Effect.sync(() => {
             stored += items.length

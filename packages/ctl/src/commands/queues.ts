@@ -1,4 +1,5 @@
 /** `queues` and the subcommands of `queue`: inspect and manage the queues that programs use. */
+
 import { holdInScope, plural } from "@reefkv/backup/internal/data"
 import { shown } from "@reefkv/format"
 import {
@@ -13,7 +14,7 @@ import {
   statusOfQueue,
   timeText
 } from "@reefkv/format/internal/browse"
-import { changeQueue } from "@reefkv/process/internal"
+import { changeQueue, textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -25,6 +26,7 @@ import { countFlag, switchFlag } from "../flags.ts"
 import { ageText, countText, detailLines } from "../queueLines.ts"
 import { print, printData, printJson, root } from "../root.ts"
 import { table } from "../table.ts"
+import { refuseGiven, usageError } from "../unusedFlags.ts"
 
 const listLimit = 20
 const valueCharsMax = 2_000
@@ -188,21 +190,36 @@ const countBacklog = Effect.fnUntraced(function* (queue: string, group: string |
       }
 }, Effect.scoped)
 
+const confirmedCount = countFlag("count", 0).pipe(
+  Flag.withDescription("Skip the confirmation. Nothing is deleted if there are more messages than this"),
+  Flag.optional
+)
+
+/** Fails unless the user agrees to delete `count` messages, with `--count` or on the terminal. `found` describes them. */
+const confirmDeletion = Effect.fnUntraced(function* (
+  found: string,
+  count: number,
+  allowed: Option.Option<number>,
+  verb: string
+) {
+  if (count <= Option.getOrElse(allowed, () => 0)) return
+  const answer = Option.isSome(allowed) ? undefined : yield* confirm(`${found}. ${verb}? This cannot be undone.`)
+  if (answer === false) return yield* new CtlError({ message: "nothing was deleted" })
+  if (answer === undefined) return yield* usageError(`${found}, and nothing was deleted. Confirm with --count ${count}`)
+})
+
 const purge = Command.make(
   "purge",
   {
     name,
     delayed: switchFlag("delayed", "Delete the delayed messages instead, including those that wait for a retry"),
-    group: Flag.String("group").pipe(
+    group: textFlag("group").pipe(
       Flag.withDescription(
         "Delete only the messages of this group: both waiting and delayed messages, or only delayed messages with --delayed"
       ),
       Flag.optional
     ),
-    count: countFlag("count", 0).pipe(
-      Flag.withDescription("Skip the confirmation. Nothing is deleted if there are more messages than this"),
-      Flag.optional
-    )
+    count: confirmedCount
   },
   Effect.fnUntraced(function* ({ count, delayed, group, name }) {
     const backlog = yield* countBacklog(name, Option.getOrUndefined(group), delayed)
@@ -210,16 +227,7 @@ const purge = Command.make(
     const found = terminalLine(
       `${owner} has ${plural(backlog.count, `${backlog.state ?? "waiting or delayed"} message`)}`
     )
-    if (backlog.count > Option.getOrElse(count, () => 0)) {
-      const answer = Option.isSome(count) ? undefined : yield* confirm(`${found}. Purge? This cannot be undone.`)
-      if (answer === false) return yield* new CtlError({ message: "nothing was deleted" })
-      if (answer === undefined) {
-        return yield* new CtlError({
-          message: `${found}, and nothing was deleted. Confirm with --count ${backlog.count}`,
-          exitCode: 2
-        })
-      }
-    }
+    yield* confirmDeletion(found, backlog.count, count, "Purge")
     yield* change(backlog)
   })
 ).pipe(
@@ -259,20 +267,38 @@ const resend = Command.make("resend", letterFlags, (flags) => changeLetters("res
   Command.withDescription(`Send a dead letter again, and reset its count of attempts. ${whichLetter}`)
 )
 
+const countLetters = Effect.fnUntraced(function* (queue: string) {
+  const reads = (yield* txnClient).snapshot()
+  yield* holdInScope(reads)
+  return yield* Stream.runCount(messagesIn(reads, queue, "dead"))
+}, Effect.scoped)
+
+const confirmDiscard = Effect.fnUntraced(function* (queue: string, allowed: Option.Option<number>) {
+  const ask = (count: number, most: Option.Option<number>) =>
+    confirmDeletion(terminalLine(`${shown(queue)} has ${plural(count, "dead letter")}`), count, most, "Discard")
+  const count = yield* countLetters(queue)
+  yield* ask(count, allowed)
+  // Count again, because more jobs may have failed while the question was open.
+  if (Option.isNone(allowed) && count > 0) yield* ask(yield* countLetters(queue), Option.some(count))
+})
+
 const discard = Command.make(
   "discard",
   {
     ...letterFlags,
-    group: Flag.String("group").pipe(Flag.withDescription("Delete all dead letters of this group"), Flag.optional)
+    count: confirmedCount,
+    group: textFlag("group").pipe(Flag.withDescription("Delete all dead letters of this group"), Flag.optional)
   },
-  Effect.fnUntraced(function* ({ group, ...flags }) {
+  Effect.fnUntraced(function* ({ count, group, ...flags }) {
+    if (!flags.all) yield* refuseGiven("needs --all", { "--count": count })
+    else if (Option.isNone(group) && Option.isNone(flags.id)) yield* confirmDiscard(flags.name, count)
     if (Option.isNone(group)) return yield* changeLetters("discard", flags)
     if (flags.all || Option.isSome(flags.id)) {
       return yield* new CtlError({ message: "--group cannot be combined with an id or --all", exitCode: 2 })
     }
     yield* change({ action: "discardGroup", queue: flags.name, group: group.value })
   })
-).pipe(Command.withDescription(`Delete a dead letter. ${whichLetter}`))
+).pipe(Command.withDescription(`Delete a dead letter, or all of them after a confirmation. ${whichLetter}`))
 
 export const queue = Command.make("queue").pipe(
   Command.withDescription("Pause, resume or purge a queue, and print or change its messages and dead letters"),

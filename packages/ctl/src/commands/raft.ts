@@ -12,7 +12,7 @@ import { dataDir, readStopped } from "../raft/stopped.ts"
 import { needsReefKv, pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
 import { table } from "../table.ts"
-import { warnOfUnused } from "../unusedFlags.ts"
+import { refuseGiven } from "../unusedFlags.ts"
 
 /** One store's replica of the region, or the reason why it could not be read. */
 interface Found {
@@ -108,7 +108,7 @@ const region = Command.make(
   "region",
   { id: regionId.pipe(Argument.optional), store: storeFlag, dataDir },
   Effect.fnUntraced(function* ({ dataDir, id, store }) {
-    if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
+    if (Option.isSome(dataDir)) yield* refuseGiven("cannot be used with --data-dir", { "--store": store })
     if (Option.isNone(dataDir)) {
       if (Option.isNone(id))
         return yield* new CtlError({ message: "give a region id, or the directory of a stopped store with --data-dir" })
@@ -148,7 +148,7 @@ const log = Command.make(
     )
   },
   Effect.fnUntraced(function* ({ dataDir, from, id, last, store }) {
-    if (Option.isSome(dataDir)) yield* warnOfUnused("with --data-dir", { store })
+    if (Option.isSome(dataDir)) yield* refuseGiven("cannot be used with --data-dir", { "--store": store })
     else yield* needsReefKv
     const first = Option.getOrUndefined(from)
     const entries: LogEntries = Option.isSome(dataDir)

@@ -1,6 +1,7 @@
 /** `restore <folder>`: restores a manual backup or the archive of a continuous backup. */
 
 import { plural } from "@reefkv/backup/internal/data"
+import { textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Clock, Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -15,7 +16,7 @@ import { switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
-import { warnOfUnused } from "../unusedFlags.ts"
+import { refuseGiven } from "../unusedFlags.ts"
 
 const momentOf = Effect.fnUntraced(function* (text: string) {
   const parsed = (yield* backups).parseMoment(text, yield* Clock.currentTimeMillis)
@@ -29,13 +30,13 @@ export const restore = Command.make(
     folder: Argument.String("folder").pipe(
       Argument.withDescription("The folder of a manual or a continuous backup, or s3://bucket/prefix")
     ),
-    time: Flag.String("at").pipe(
+    time: textFlag("at").pipe(
       Flag.withDescription(
         'The time to which a continuous backup is restored, such as 2026-03-01T14:30:00Z, "yesterday 15:30" or "10 minutes ago". The default is its newest state'
       ),
       Flag.optional
     ),
-    progressDir: Flag.String("progress-dir").pipe(
+    progressDir: textFlag("progress-dir").pipe(
       Flag.withDescription(
         "A directory in which the restore of a manual backup also records its progress. It is only needed if the target cannot record the progress itself. The default is then the folder of the backup"
       ),
@@ -64,7 +65,8 @@ export const restore = Command.make(
       const at = asked === undefined ? undefined : yield* momentOf(asked)
       const access = yield* accessOf(flags)
       const archive = yield* openContinuous(folder, access, at)
-      if (archive !== undefined) yield* warnOfUnused("for a continuous backup", { "progress-dir": progressDir })
+      if (archive !== undefined)
+        yield* refuseGiven("cannot be used with a continuous backup", { "--progress-dir": progressDir })
       const { data } = yield* root
       if (follow) {
         const refuse = (why: string) => new CtlError({ message: `--follow ${why}`, exitCode: 2 })

@@ -1,8 +1,10 @@
 /**
  * `unsafe resume-replicas`: resumes replicas that release 0.6 or older halted because they differed from their leader.
  */
+
 import { plural } from "@reefkv/backup/internal/data"
 import { resumeHalted } from "@reefkv/core/internal"
+import { textFlag } from "@reefkv/process/internal"
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { withStopped } from "../raft/stopped.ts"
@@ -10,7 +12,7 @@ import { print } from "../root.ts"
 
 export const resumeReplicas = Command.make(
   "resume-replicas",
-  { dataDir: Flag.String("data-dir").pipe(Flag.withDescription("The directory of a stopped store")) },
+  { dataDir: textFlag("data-dir").pipe(Flag.withDescription("The directory of a stopped store")) },
   Effect.fnUntraced(function* ({ dataDir }) {
     const ids = yield* withStopped(dataDir, ({ engine }) => resumeHalted(engine))
     yield* print({ region_ids: ids }, () =>

@@ -1,7 +1,9 @@
 /**
  * Defines the flags of `sql`. The implementation is imported lazily, so that other commands start without loading it.
  */
+
 import { expandHome } from "@reefkv/process"
+import { textFlag } from "@reefkv/process/internal"
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { failureOf } from "../rowFiles/common.ts"
@@ -19,13 +21,13 @@ export const sql = Command.make(
       Flag.withDescription("The format of the result. The default is table, or jsonl with --json"),
       Flag.optional
     ),
-    definition: Flag.String("definition").pipe(
+    definition: textFlag("definition").pipe(
       Flag.withDescription(
         "A module of your program that exports collections, for their defaults and migrations. ctl imports the module, which runs its code"
       ),
       Flag.optional
     ),
-    out: Flag.String("out").pipe(
+    out: textFlag("out").pipe(
       Flag.withDescription("Instead of running a query, save the collections as a new SQLite file"),
       Flag.filter(
         (path) => path !== "" && path !== "-",
@@ -34,7 +36,7 @@ export const sql = Command.make(
       Flag.map(expandHome),
       Flag.optional
     ),
-    collections: Flag.String("collection").pipe(
+    collections: textFlag("collection").pipe(
       Flag.withDescription("With --out, save only this collection. Repeat the flag for several"),
       Flag.atLeast(0)
     )

@@ -4,6 +4,7 @@
 
 import { readPem } from "@reefkv/grpc"
 import { signToken } from "@reefkv/grpc/tokens"
+import { textFlag } from "@reefkv/process/internal"
 import { parseKeyRangeText, rangeTextWarning, terminalLine } from "@reefkv/wire"
 import { messageOf, parseDuration } from "@reefkv/wire/internal"
 import { Clock, Console, Effect, Option } from "effect"
@@ -24,7 +25,7 @@ const checkedRange = (text: string): string => {
 }
 
 const rangesFlag = (name: string, description: string) =>
-  Flag.String(name).pipe(
+  textFlag(name).pipe(
     Flag.withDescription(
       `${description}: a prefix, a range such as a..m, or .. for all keys. The flag can be repeated`
     ),
@@ -32,17 +33,8 @@ const rangesFlag = (name: string, description: string) =>
     Flag.atMost(rangesMax)
   )
 
-const checkedName = (text: string): string => {
-  if (text === "") throw new Error("a non-empty name")
-  return text
-}
-
 const namesFlag = (name: string, description: string) =>
-  Flag.String(name).pipe(
-    Flag.withDescription(`${description}. The flag can be repeated`),
-    Flag.mapTryCatch(checkedName, messageOf),
-    Flag.atMost(rangesMax)
-  )
+  textFlag(name).pipe(Flag.withDescription(`${description}. The flag can be repeated`), Flag.atMost(rangesMax))
 
 /** The flags for rights on named objects, keyed by the name that each right has in a token and in rights.toml. */
 const byName = {
@@ -59,14 +51,14 @@ export const token = Command.make(
   "token",
   {
     name: Argument.String("name").pipe(Argument.withDescription("The name of the client. Error messages show it")),
-    signWith: Flag.String("sign-with").pipe(
+    signWith: textFlag("sign-with").pipe(
       Flag.withDescription("The private key that signs the token: the file token-key.pem, which `ctl certs` creates")
     ),
     read: rangesFlag("read", "Allow reading these keys"),
     write: rangesFlag("write", "Allow reading and writing these keys"),
     named: byName,
     admin: switchFlag("admin", "Allow everything: access to all keys, and all actions of ctl and the dashboard"),
-    expires: Flag.String("expires").pipe(
+    expires: textFlag("expires").pipe(
       Flag.withDescription("How long the token is valid, such as 15m, 12h or 30d"),
       Flag.withDefault("30d"),
       Flag.filter(

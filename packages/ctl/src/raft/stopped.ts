@@ -1,12 +1,14 @@
 /** Opens the files of a stopped store, for the commands with `--data-dir`. */
+
 import { readStoredStore, type StoredStore } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { layerStoppedStore } from "@reefkv/process"
+import { textFlag } from "@reefkv/process/internal"
 import { Effect, Predicate } from "effect"
 import { Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 
-export const dataDir = Flag.String("data-dir").pipe(
+export const dataDir = textFlag("data-dir").pipe(
   Flag.withDescription("Read the files of a stopped store in this directory. This needs no cluster"),
   Flag.optional
 )

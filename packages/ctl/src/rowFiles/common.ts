@@ -1,7 +1,9 @@
 /** Flags and helpers that `export --collection` and `import --collection` share. */
+
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
 import { restoreChecks } from "@reefkv/client/internal"
+import { textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Option } from "effect"
@@ -12,21 +14,18 @@ import { openDirectory } from "../directory.ts"
 import { root } from "../root.ts"
 import { toolStore } from "../toolStore.ts"
 import type { RowStore } from "../transfer/options.ts"
+import { usageError } from "../unusedFlags.ts"
 
 export const collectionFlags = {
-  collection: Flag.String("collection").pipe(
+  collection: textFlag("collection").pipe(
     Flag.withDescription("Use the rows of this collection instead of keys and values as bytes"),
-    Flag.filter(
-      (name) => name !== "",
-      () => "a name; the value is empty"
-    ),
     Flag.optional
   ),
   format: Flag.Literals("format", ["jsonl", "csv"]).pipe(
     Flag.withDescription("The format of the rows. The default follows the file's extension, and is jsonl for a pipe"),
     Flag.optional
   ),
-  definition: Flag.String("definition").pipe(
+  definition: textFlag("definition").pipe(
     Flag.withDescription(
       "A module of your program that exports the collection, for its schema and migrations. ctl imports the module, which runs its code"
     ),
@@ -37,20 +36,6 @@ export const collectionFlags = {
 export interface CollectionFlags {
   readonly format: Option.Option<"jsonl" | "csv">
   readonly definition: Option.Option<string>
-}
-
-export const usageError = (message: string) => new CtlError({ message: terminalLine(message), exitCode: 2 })
-
-/**
- * Fails with a usage error if any flag in `given` is set. `given` maps the names that the user types to their values; a
- * switch counts as set if it is true.
- */
-export const refuseGiven = (
-  why: string,
-  given: Readonly<Record<string, boolean | Option.Option<unknown>>>
-): Effect.Effect<void, CtlError> => {
-  const found = Object.entries(given).find(([, value]) => (typeof value === "boolean" ? value : Option.isSome(value)))
-  return found === undefined ? Effect.void : Effect.fail(usageError(`${found[0]} ${why}`))
 }
 
 const formats = new Map<string, "jsonl" | "csv">([

@@ -1,8 +1,10 @@
 /** `import --collection`: stores the rows of a file or of standard input. */
+
 import { open } from "node:fs/promises"
 import { addAbortSignal, type Readable } from "node:stream"
 import { plural } from "@reefkv/backup/internal/data"
 import { KvError } from "@reefkv/client"
+import { textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Console, Effect, Option, Predicate } from "effect"
@@ -13,20 +15,24 @@ import { noteWrite } from "../noteWrite.ts"
 import { print } from "../root.ts"
 import { BadInput } from "../transfer/FileRow.ts"
 import { type CellType, cellTypes, type DateOrder, dateOrders, type ImportProgress } from "../transfer/options.ts"
-import { type CollectionFlags, failureOf, formatOf, openRowStore, refuseGiven, usageError } from "./common.ts"
+import { refuseGiven, usageError } from "../unusedFlags.ts"
+import { type CollectionFlags, failureOf, formatOf, openRowStore } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
 
 export const rowFlags = {
-  overwrite: switchFlag("overwrite", "Replace rows that exist. By default such a row is an error"),
+  overwrite: switchFlag(
+    "overwrite",
+    "Replace rows and keys that exist. By default such a row is an error, and so is a key with another value"
+  ),
   fromLine: countFlag("from-line", 1).pipe(
     Flag.withDescription("Skip the rows that begin before this line, to continue an import that has stopped"),
     Flag.optional
   ),
-  keyFields: Flag.String("key-fields").pipe(
+  keyFields: textFlag("key-fields").pipe(
     Flag.withDescription("The fields or columns that form the key of a row, separated by commas"),
     Flag.optional
   ),
-  type: Flag.String("type").pipe(
+  type: textFlag("type").pipe(
     Flag.withDescription(
       `The type of a CSV column, as in age=number: ${cellTypes.join(", ")}. The name * means all columns without a known type. Repeat the flag for more columns`
     ),
@@ -46,7 +52,7 @@ export const rowFlags = {
     ),
     Flag.optional
   ),
-  timeZone: Flag.String("time-zone").pipe(
+  timeZone: textFlag("time-zone").pipe(
     Flag.withDescription("The time zone for dates and times that do not specify one, such as UTC or Europe/Oslo"),
     Flag.optional
   )

@@ -6,8 +6,8 @@ import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { onFile } from "../CtlError.ts"
 import { printData, printJson } from "../root.ts"
-import { usageError } from "../rowFiles/common.ts"
 import { cellOf, csvLines } from "../transfer/writeCsv.ts"
+import { usageError } from "../unusedFlags.ts"
 
 export type ResultFormat = "table" | "jsonl" | "csv"
 type LineOf = (row: ReadonlyArray<unknown>) => string

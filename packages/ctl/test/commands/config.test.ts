@@ -77,10 +77,9 @@ test("ctl config shows each setting as a file has it; --json and the names of th
 
   expect(await runAt(address, "config", "gc-life-time", "3600")).toContain("3600 has no unit. Write 3600s")
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 10m"])
-  await runAt(address, "config", "gc-life-time", "3600000")
+  await runAt(address, "config", "gc-life-time", "1h")
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1h"])
-  // Two weeks in seconds are 20 minutes in milliseconds: above the default, but less than the cluster keeps.
-  expect(await runAt(address, "config", "gc-life-time", "1209600")).toContain("1209600 has no unit")
+  expect(await runAt(address, "config", "max-store-down", "30")).toContain("30 has no unit")
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1h"])
   await runAt(address, "config", "gc-life-time", "1209600ms")
   expect(await config("gc-life-time")).toEqual(["schedule.gc-life-time 1209600ms"])
@@ -96,4 +95,14 @@ test("ctl config shows each setting as a file has it; --json and the names of th
   expect(await runAt(address, "config", "tso-save-interval", "1h")).toBe(
     "CtlError: tso-save-interval must be at most 1m, got 1h"
   )
+})
+
+test("a bare ctl gc keeps the configured history, and is refused while GC is off", async () => {
+  const { address } = await startClusterIn(scope)
+  await runAt(address, "config", "gc-life-time", "24h")
+  const [printed] = await runAt(address, "--json", "gc")
+  const safePointMs = Number(BigInt(JSON.parse(printed).safe_point) >> 18n)
+  expect(Math.round((Date.now() - safePointMs) / 3_600_000)).toBe(24)
+  await runAt(address, "config", "gc-mode", "off")
+  expect(await runAt(address, "gc")).toContain("Give --keep-minutes")
 })

@@ -123,3 +123,21 @@ test.each(["--date-order=dmy", "--header-line=2"])("import refuses %s where it w
   expect(await runAt(pd, "import", file, flag)).toContain(`${name} needs --collection`)
   expect(await runAt(pd, "import", file, flag, "--collection=people")).toContain(`${name} is only for CSV`)
 })
+
+test.each(["--raw", "--txn"])("import %s replaces a key only with --overwrite, and can be repeated", async (kind) => {
+  const store = (lines: string, ...flags: ReadonlyArray<string>) => {
+    writeFileSync(file, lines)
+    return runAt(pd, "import", kind, file, ...flags)
+  }
+  const stored = () => runAt(pd, "export", kind, "--prefix", "kept/")
+  const [old, changed, added] = [
+    linesOf({ key: "kept/a", value: "1" }),
+    linesOf({ key: "kept/a", value: "2" }),
+    linesOf({ key: "kept/b", value: "3" })
+  ]
+  expect([await store(old), await store(old)]).toEqual([["1 key stored"], ["1 key stored"]])
+  expect(await store(`${added}\n${changed}`)).toContain("kept/a has another value. To replace it, add --overwrite")
+  expect(await stored()).toEqual([old])
+  await store(`${added}\n${changed}`, "--overwrite")
+  expect(await stored()).toEqual([`${changed}\n${added}`])
+})

@@ -55,7 +55,7 @@ test.each([
   const file = join(directory, "lines.jsonl")
   writeFileSync(file, lines.map((line) => JSON.stringify(line)).join("\n"))
   dropsAt = isResent ? "draft" : undefined
-  const { err, out } = await outputAt(cluster.address, "pipe", "import", "--raw", file)
+  const { err, out } = await outputAt(cluster.address, "pipe", "import", "--raw", "--overwrite", file)
   expect([out, dropsAt]).toEqual(["1,002 keys stored", undefined])
   expect(err).toMatch(warning)
   expect(await runAt(cluster.address, "get", lastKey)).toEqual(["final"])
@@ -68,7 +68,7 @@ test.each([{}, { expires_at: 4_000_000_000 }])("a write whose connection is drop
   const importLines = (lines: ReadonlyArray<object>) => {
     writeFileSync(file, lines.map((line) => JSON.stringify(line)).join("\n"))
     dropsAt = "draft"
-    return outputAt(cluster.address, "pipe", "import", "--raw", file)
+    return outputAt(cluster.address, "pipe", "import", "--raw", "--overwrite", file)
   }
   await importLines([{ key, value: "draft", ...expiry }])
   expect([dropsAt, await runAt(cluster.address, "get", key)]).toEqual([undefined, ["draft"]])

@@ -41,8 +41,8 @@ test("a spreadsheet on standard input is read with the flags that the errors nam
 
 test("flags that would do nothing are refused", async () => {
   expect(await run(people("export", "--prefix", "a"))).toBe("2 error: --prefix cannot be used with --collection")
-  expect(await run(["ctl", "--data", "app.db", "import", "x", "--overwrite"])).toBe(
-    "2 error: --overwrite needs --collection"
+  expect(await run(["ctl", "--data", "app.db", "import", "x", "--from-line", "2"])).toBe(
+    "2 error: --from-line needs --collection"
   )
 })
 

@@ -1,13 +1,15 @@
 /** A store's configuration file, for a command that starts several stores with the same settings. */
+
 import { ConfigProblems, decodeAndAdjust, keyName, storeKeys, type Table } from "@reefkv/config"
 import type { singleStoreKeys } from "@reefkv/config/internal"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { readToml } from "../settings/command.ts"
+import { textFlag } from "../settings/textFlag.ts"
 
 type Settings = Readonly<Record<string, string>>
 
-export const sharedConfigFlag = Flag.String("config").pipe(
+export const sharedConfigFlag = textFlag("config").pipe(
   Flag.withDescription(
     "Read the settings of all stores from this TOML file, which has the keys of a store. A flag overrides the file. Addresses and storage.data-dir are refused"
   ),

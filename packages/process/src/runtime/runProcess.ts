@@ -21,7 +21,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { terminalText } from "@reefkv/wire"
 import { RELEASE } from "@reefkv/wire/internal"
-import { Cause, Console, Effect, Exit, Predicate } from "effect"
+import { Cause, ConfigProvider, Console, Effect, Exit, Predicate } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
 import { layerHelp } from "./helpText.ts"
@@ -97,6 +97,8 @@ export const runProcess = <
     // Redact secrets from `console.error`, because the command line library prints the arguments that it does not
     // understand.
     Effect.provideService(Console.Console, Object.assign(Object.create(console), { error: printError })),
+    // Keep empty variables, so that `textFlag` can refuse them.
+    Effect.provide(ConfigProvider.layer(ConfigProvider.fromEnv({ preserveEmptyStrings: true }))),
     Effect.provide(layerHelp),
     Effect.provide(NodeServices.layer),
     Effect.provide(CliConfig.layer({ builtIns: globalFlags })),

@@ -18,6 +18,7 @@ import { textOfFile } from "@reefkv/wire"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
 import { fileProblem } from "./fileProblem.ts"
+import { textFlag } from "./textFlag.ts"
 
 /** An error that the administrator can fix. It is printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
@@ -52,7 +53,7 @@ const engineKey = "storage.engine"
 const engineFlag = (table: Table): Record<string, Flag.Flag<Option.Option<string>>> =>
   table["storage"]?.["engine"] === undefined
     ? {}
-    : { engine: Flag.String("engine").pipe(Flag.withDescription(`The same as --${engineKey}`), Flag.optional) }
+    : { engine: textFlag("engine").pipe(Flag.withDescription(`The same as --${engineKey}`), Flag.optional) }
 
 /** Makes the command. `env` is the environment of the process, which the app passes in. */
 export const configCommand = <T extends Table, E, R>(
@@ -66,7 +67,7 @@ export const configCommand = <T extends Table, E, R>(
   Command.make(
     name,
     {
-      config: Flag.String("config").pipe(
+      config: textFlag("config").pipe(
         Flag.withDescription("Read the configuration from this TOML file"),
         Flag.optional
       ),

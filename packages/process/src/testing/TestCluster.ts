@@ -65,10 +65,10 @@ export interface Member {
   pause(): void
   resume(): void
   /**
-   * Starts the process again, with the same directory and addresses; `flags` override those of the first start. Waits
-   * until it listens.
+   * Starts the process again, with the same directory and addresses; `flags` override those of the first start, and
+   * undefined removes one. Waits until it listens.
    */
-  restart(flags?: Flags): Promise<void>
+  restart(flags?: Readonly<Record<string, string | undefined>>): Promise<void>
 }
 
 export interface StoreMember extends Member {
@@ -211,7 +211,8 @@ const startMember = async (
     resume: () => life.signal("SIGCONT"),
     restart: async (changed = {}) => {
       if (life.isRunning()) throw new Error(`${name} is still running`)
-      settings = { ...settings, ...changed }
+      const given = Object.entries({ ...settings, ...changed })
+      settings = Object.fromEntries(given.flatMap(([flag, text]) => (text === undefined ? [] : [[flag, text]])))
       life = workplace.start(app, flagArgs(settings), { name })
       await announced()
     }

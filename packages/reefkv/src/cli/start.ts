@@ -20,7 +20,7 @@ import {
   storeDirectory,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag, readSharedConfig, sharedConfigFlag } from "@reefkv/process/internal"
+import { engineFlag, readSharedConfig, sharedConfigFlag, textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -52,15 +52,15 @@ const flags = {
     Flag.withDescription("The port of the first store. The other stores use the next ports. 0 chooses free ports"),
     Flag.withDefault(0)
   ),
-  host: Flag.String("host").pipe(
+  host: textFlag("host").pipe(
     Flag.withDescription("The address to listen on. In a container, use 0.0.0.0"),
     Flag.withDefault("127.0.0.1")
   ),
-  advertise: Flag.String("advertise").pipe(
+  advertise: textFlag("advertise").pipe(
     Flag.withDescription("The host name under which clients reach this machine, if it is not --host"),
     Flag.optional
   ),
-  data: Flag.String("data").pipe(
+  data: textFlag("data").pipe(
     Flag.withDescription(
       "Keep the data in this directory, which needs the package better-sqlite3. By default the data is in memory"
     ),
@@ -74,25 +74,25 @@ const flags = {
     ),
     Flag.optional
   ),
-  gcLifeTime: Flag.String("gc-life-time").pipe(
+  gcLifeTime: textFlag("gc-life-time").pipe(
     Flag.withDescription("How long old versions are kept before GC deletes them, such as 30s. The default is 10m"),
     Flag.optional
   ),
-  backupTo: Flag.String("backup.to").pipe(
+  backupTo: textFlag("backup.to").pipe(
     Flag.withDescription("Keep a continuous backup in this folder, or in s3://bucket/prefix"),
     Flag.optional
   ),
-  backupInterval: Flag.String("backup.interval").pipe(
+  backupInterval: textFlag("backup.interval").pipe(
     Flag.withDescription("The time between two uploads of changes. The default is 750ms"),
     Flag.optional
   ),
-  backupKeep: Flag.String("backup.keep").pipe(
+  backupKeep: textFlag("backup.keep").pipe(
     Flag.withDescription(
       "The retention period of the backup. Any moment within it can be restored. The default is 30d"
     ),
     Flag.optional
   ),
-  backupKeyFile: Flag.String("backup.key-file").pipe(
+  backupKeyFile: textFlag("backup.key-file").pipe(
     Flag.withDescription(
       "A file with the key that encrypts the archive. The default is the variable REEFKV_BACKUP_KEY"
     ),
@@ -147,19 +147,11 @@ export const start = Command.make("start", flags, (input) =>
           message: `${data.value} has the data of ${found} stores: give --stores ${found}`
         })
       }
-      for (const [name, value] of Object.entries({ advertise, data, host: Option.some(host) })) {
-        if (Option.contains(value, ""))
-          return yield* new StartError({ message: `--${name} is empty: give a value, or leave the flag out` })
-      }
       for (const name of Object.keys(process.env).filter((one) => settingVariables.test(one))) {
         yield* Console.error(
           `warning: ${terminalLine(name)} is not used: reefkv start reads only its flags and --config, unlike reefkv node`
         )
       }
-      const keyFile = Option.filter(
-        input.backupKeyFile,
-        (path) => path !== "" || process.env["REEFKV_BACKUP_KEY"] === undefined
-      )
       const { settings, values } = yield* readSharedConfig({
         path: input.config,
         flags: {
@@ -195,7 +187,7 @@ export const start = Command.make("start", flags, (input) =>
           "schedule.hot-region-schedule-limit": "0",
           ...(Option.isSome(input.gcLifeTime) ? { "schedule.gc-life-time": input.gcLifeTime.value } : {}),
           ...(Option.isSome(input.backupTo) ? { "backup.to": input.backupTo.value } : {}),
-          ...(Option.isSome(keyFile) ? { "backup.key-file": keyFile.value } : {}),
+          ...(Option.isSome(input.backupKeyFile) ? { "backup.key-file": input.backupKeyFile.value } : {}),
           "backup.restore-if-empty": String(input.restoreIfEmpty),
           ...(Option.isSome(input.backupInterval) ? { "backup.interval": input.backupInterval.value } : {}),
           ...(Option.isSome(input.backupKeep) ? { "backup.keep": input.backupKeep.value } : {})

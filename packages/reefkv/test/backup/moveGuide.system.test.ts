@@ -1,7 +1,9 @@
 /** Plays docs/guide/move-to-tikv.md: a node with a busy program moves to the strict front, which fails on a forbidden request. */
+
 import { expect, test } from "bun:test"
 import { freeAddresses } from "@reefkv/process/testing"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { runAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, queue, unchecked } from "../../src/index.ts"
 import { Reader } from "../guide/Reader.ts"
@@ -120,7 +122,7 @@ test(
       await old.raw.put("session", value)
       await until(async () => (await fetch(`http://${address}/backups/flush?raw`, { method: "POST" })).ok)
     }
-    await runAt(address, "--data", programs.at("copy"), "restore", programs.at("archive"))
+    await runAt(usualAddress, "--data", programs.at("copy"), "restore", programs.at("archive"))
     expect(await runAt(address, "compare", programs.at("copy"))).toEqual(["1 key compared, all equal"])
   },
   timeoutMs

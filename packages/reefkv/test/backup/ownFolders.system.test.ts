@@ -1,8 +1,10 @@
 /** Machines with their own folders under one path. Here each process has its own working directory, and all have one host name. */
+
 import { expect, test } from "bun:test"
 import { mkdirSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { connect } from "../../src/index.ts"
 import { statusWith } from "./archiveChecks.ts"
@@ -61,8 +63,8 @@ test.if(process.platform === "linux")(
     expect((await db.backupStatus()).problem).toBeUndefined()
 
     expect(await runAt(host, "backup", to, "--machine", "a")).toContain("--machine needs --follow")
-    expect(await runAt(host, "backup", to, "--follow", "--machine", "")).toContain("--machine needs a name")
-    expect(await runAt(host, "--data", at("a/db"), "backup", to, "--follow", "--machine", "a")).toContain(
+    expect(await runAt(host, "backup", to, "--follow", "--machine", "")).toContain("ShowHelp")
+    expect(await runAt(usualAddress, "--data", at("a/db"), "backup", to, "--follow", "--machine", "a")).toContain(
       "only for the backup of a cluster"
     )
   },

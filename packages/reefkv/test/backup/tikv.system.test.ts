@@ -1,4 +1,5 @@
 /** The commands of `ctl`, backups and restores through the strict front. Closing a front fails if it saw a forbidden request. */
+
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -9,6 +10,7 @@ import { Effect, Exit, Scope } from "effect"
 import { makeRealCluster } from "../../../client/test/RealCluster.ts"
 import { noLeader } from "../../../client/test/tikv/pdHttp.ts"
 import { startTikv } from "../../../client/test/tikv/startTikv.ts"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { jsonAt, runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
 import { collection, connect, open, unchecked } from "../../src/index.ts"
 
@@ -186,7 +188,8 @@ test("compare refuses one database as both sides, and --follow names what does n
     [`restore ${to} --follow --at 2026-01-01T00:00:00Z`, "takes no --at"],
     [`--data ${path}-new restore ${to} --follow`, "not --data"]
   ]) {
-    expect(await textAt(tikv.address, ...line.split(" "))).toEndWith(refusal)
+    const address = line.startsWith("--data") ? usualAddress : tikv.address
+    expect(await textAt(address, ...line.split(" "))).toEndWith(refusal)
   }
 })
 
@@ -200,7 +203,7 @@ test("Ctrl-C of a continuous backup sends the last raw keys of a cluster", async
   await until(async () => (await db.backupStatus())?.state === "following")
   await db.raw.put("session", "2", { ttlSeconds: 3_600 })
   await writer.stop()
-  await runAt(tikv.address, "--data", copy, "restore", to)
+  await runAt(usualAddress, "--data", copy, "restore", to)
   expect(await textAt(tikv.address, "compare", copy)).toBe("1 key compared, all equal")
 })
 
@@ -271,7 +274,7 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
   expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
   expect((await follower.ended)._tag).toBe("Success")
   // As the other side, a cluster is not asked on its status ports.
-  expect(await textAt(tikv.address, "--data", path, "compare", tikv.address)).toEndWith("all equal")
+  expect(await textAt(usualAddress, "--data", path, "compare", tikv.address)).toEndWith("all equal")
   await using db = await connect(tikv.address, options)
   expect(await db.in(rows).count()).toBe(3)
   expect(await db.raw.getTtl("session")).toBeGreaterThan(3_000)
@@ -283,7 +286,7 @@ test("a keyspace that follows an archive refuses only its own programs", async (
   const { path, to } = await archiveWith(workplace.directory, { hasRaw: true })
   await fetch(`http://${tikv.cluster.address}/pd/api/v2/keyspaces`, { method: "POST", body: '{"name":"shop"}' })
   const follower = startAt(tikv.address, "--keyspace", "shop", "restore", to, "--follow")
-  const compare = () => textAt(tikv.address, "--data", path, "compare", tikv.address, "--other-keyspace", "shop")
+  const compare = () => textAt(usualAddress, "--data", path, "compare", tikv.address, "--other-keyspace", "shop")
   await until(async () => (await compare()).endsWith("all equal"))
   await follower.stop()
   expect(await connect(tikv.address, { apiVersion: "V2", keyspace: "shop" }).catch(String)).toContain("half restored")

@@ -1,4 +1,5 @@
 /** The status of a directory says how much cleanup is left. */
+
 import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -6,11 +7,12 @@ import { join } from "node:path"
 import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { expiryKey, packKey } from "@reefkv/format/internal"
 import { Effect } from "effect"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "reefkv-cleanup-"))
 afterAll(() => rmSync(directory, { recursive: true }))
-const status = (...flags) => ctlAt("127.0.0.1:24999", "--data", directory, ...flags, "status")
+const status = (...flags) => ctlAt(usualAddress, "--data", directory, ...flags, "status")
 
 test("the status counts the due expiries and has the figures of the store, while its program runs and afterwards", async () => {
   // A client without collections does not delete expired rows, so the count stays as it is.

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { indexOf, tuplesWith } from "@reefkv/format"
 import { awaitCondition, spawnProcess } from "@reefkv/process/testing"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { collection, connect, open, queue, unchecked } from "../../src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
@@ -81,7 +82,7 @@ test("ctl operates the queue of a running program, and prints the texts of its e
   await consumer.stop()
   expect(await ctl("--data", path, "queue", "pause", "mails")).toBe('0 Paused "mails". Running jobs finish.')
 
-  const run = (line) => ctlAt("127.0.0.1:1", "--data", path, ...line.split(" "))
+  const run = (line) => ctlAt(usualAddress, "--data", path, ...line.split(" "))
   const printed = await run("queue dead mails")
   expect(printed.match(/^id .*/gm)).toEqual(["id        a", "id        b\\x1b[2J", "id        c"])
   expect(printed).toMatch(/^failed +\d{4}-.*^error +Error: no\\x1b\[2J\n.*^ +at .*^cause +Error: closed/ms)
@@ -92,9 +93,15 @@ test("ctl operates the queue of a running program, and prints the texts of its e
   for (const line of ["queue discard mails", "queue discard mails a --all"]) {
     expect(await run(line)).toBe("CtlError: give either the id of a dead letter or --all")
   }
+  for (const line of ["queue discard mails --all", "queue discard mails --all --count 2"]) {
+    expect(await run(line)).toBe(
+      'CtlError: "mails" has 3 dead letters, and nothing was deleted. Confirm with --count 3'
+    )
+  }
   expect(await run("queue discard mails a")).toBe('Discarded "a" of "mails".')
   expect(await run("queue resend mails a")).toContain('there is no dead letter "a" in mails')
   expect(await run("queue resend mails --all")).toBe('Resent 2 dead letters of "mails".')
+  expect(await run("queue discard mails --all")).toBe('Discarded 0 dead letters of "mails".')
   expect(await run("queues")).toMatch(/\nmails +paused +2 +0 +0 +0 +\d+ s$/)
   expect([await run("queue resume mails"), (await mails.status()).paused]).toEqual(['Resumed "mails".', false])
 })

@@ -1,8 +1,10 @@
 /** A stuck queue in the directory of an embedded database. */
+
 import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { open, queue, unchecked } from "../../src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
@@ -12,7 +14,7 @@ const fax = queue("fax", { value: unchecked<string>() })
 
 test("the status names it, while its program runs and afterwards", async () => {
   const directory = join(folder, "paused")
-  const status = () => ctlAt("127.0.0.1:24999", "--data", directory, "status")
+  const status = () => ctlAt(usualAddress, "--data", directory, "status")
   const stuck = /^The database works, but look at its queues\..*queue +"fax": paused, the oldest message has waited/s
   {
     await using db = await open(directory)

@@ -5,27 +5,34 @@ import { commandOf, makeWorkplace } from "@reefkv/process/testing"
 const program = join(import.meta.dir, "../../src/cli/reefkv.ts")
 
 test.each([
-  ["start --backup.to a --backup.key-file '' -- true", ["would not be encrypted", "REEFKV_BACKUP_TO is not used"]],
-  ["start --data '' -- true", ["--data is empty"]],
-  ["kv-connect --port 0 --token t --host ''", ["not used without --pd", "host is empty"]],
-  ["ctl --data '' restore a", ["the value is empty"]],
-  [
-    "ctl --data d --keyspace k backup verify a --since b --s3-region ''",
-    ["--keyspace is not used", "--since is not used", "for a folder", "because it is empty"]
-  ]
+  ["start --backup.to a --backup.key-file '' -- true", "--backup.key-file is empty"],
+  ["start --data '' -- true", "--data is empty"],
+  ["start --port '' -- true", "--port"],
+  ["node --data d --peers ''", "node.peers (flag --node.peers) is empty"],
+  ["kv-connect --port 0 --host ''", "--host is empty"],
+  ["kv-connect --port 0 --token t", "need --pd"],
+  ["ctl --data '' restore a", "--data is empty"],
+  ["ctl --data d export --prefix ''", "--prefix is empty"],
+  ["REEFKV_PD= ctl --data d scan", "REEFKV_PD is empty"],
+  ["ctl --data d --keyspace k scan", "--keyspace is for a cluster"],
+  ["ctl --data d backup verify a --since b", "--since cannot be used with backup verify"],
+  ["ctl --data d backup a --s3-region r", "--s3-region is for s3://"]
 ])(
   "reefkv %s",
-  async (line, causes) => {
+  async (line, cause) => {
     await using workplace = makeWorkplace()
-    const args = line.split(" ").map((word) => word.replace("''", ""))
+    const args = line
+      .replace("REEFKV_PD= ", "")
+      .split(" ")
+      .map((word) => word.replace("''", ""))
     await using child = Bun.spawn([...commandOf(program), ...args], {
       cwd: workplace.directory,
-      env: { ...process.env, REEFKV_BACKUP_TO: "b" },
+      env: { ...process.env, ...(line.startsWith("REEFKV_PD=") && { REEFKV_PD: "" }) },
       stdout: "ignore",
       stderr: "pipe"
     })
     const said = await child.stderr.text()
-    for (const cause of causes) expect(said).toContain(cause)
+    expect(said).toContain(cause)
     expect(await child.exited).not.toBe(0)
   },
   120_000

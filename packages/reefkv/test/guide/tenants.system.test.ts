@@ -49,7 +49,7 @@ test("ctl discards the dead letters of one group", async () => {
   await consumer.stop()
   const discard = (...flags: Array<string>) => ctlAt(address, "queue", "discard", "fax", ...flags)
   for (const more of ["--all", "7"]) expect(await discard("--group", "a", more)).toContain("cannot be combined")
-  expect(await discard("--group", "")).toContain("the group must be a non-empty string")
+  expect(await discard("--group", "")).toContain("ShowHelp")
   expect(await discard("--group", "a")).toBe('Discarded 2 dead letters of the group "a" of "fax".')
   expect((await Array.fromAsync(fax.dead())).map(({ group }) => group)).toEqual(["ab"])
 }, 60_000)
