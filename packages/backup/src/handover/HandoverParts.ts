@@ -3,6 +3,7 @@ import type { Obstacle, WriteGate } from "@reefkv/embedded/internal"
 import type { Effect } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"
+import { admitMs } from "./timing.ts"
 
 export interface HandoverParts {
   readonly archive: Archive
@@ -18,8 +19,8 @@ export interface HandoverParts {
   readonly isDurable?: boolean
   readonly options: WriterOptions
   /**
-   * Returns this database's rank, which decides whether the holder gives it the archive. The first call fixes the rank,
-   * from the number of the last log object.
+   * Returns this database's rank. It refuses writes at once beside a holder of a higher rank. The first call fixes the
+   * rank, from the number of the last log object.
    */
   readonly rankAt: (lastNumber: number) => string
   /** Called when the database has discarded writes that the archive lacks. */
@@ -30,3 +31,9 @@ export interface HandoverParts {
 }
 
 export const waitBecause = (message: string): Obstacle => ({ isFinal: false, message })
+
+/** The end of the message for a write that waits because the archive does not answer. */
+export const outageAdvice = ({ isDurable }: Pick<HandoverParts, "isDurable">): string =>
+  isDurable === true
+    ? ""
+    : `. With restoreIfEmpty, writes stop ${admitMs / 1_000} s into an outage of the archive, because another database may take over. With a volume, remove restoreIfEmpty`

@@ -1,9 +1,8 @@
 /** What a database remembers of its handovers, in the record `log/handover`. */
+import { handoverRecordName } from "@reefkv/embedded/internal"
 import { Effect, Option, Schema } from "effect"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { cleanTsOf, decodeRestored } from "../writer/takeover.ts"
-
-const recordName = "log/handover"
 
 const Position = Schema.Struct({
   /** The database has the archive's state at this timestamp. */
@@ -38,12 +37,15 @@ export type HandoverRecord = typeof HandoverRecord.Type & {
 }
 
 export const saveHandoverRecord = ({ records }: BackupEndpoint, record: HandoverRecord) =>
-  records.set(recordName, Schema.encodeSync(HandoverRecord)(record))
+  records.set(handoverRecordName, Schema.encodeSync(HandoverRecord)(record))
+
+/** Ends the database's part in handovers, so that programs without the option `backup` may write to it. */
+export const forgetHandovers = ({ records }: BackupEndpoint) => records.set(handoverRecordName, undefined)
 
 /** Reads the record. A restored database that has no record yet gets it from the mark that its restore has left. */
 export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {
   const all = yield* records.list("log/")
-  const saved = Schema.decodeUnknownOption(HandoverRecord)(all.find(({ name }) => name === recordName)?.text)
+  const saved = Schema.decodeUnknownOption(HandoverRecord)(all.find(({ name }) => name === handoverRecordName)?.text)
   const restored = all.flatMap(({ name, text }): ReadonlyArray<HandoverRecord> => {
     const [, log = "", kind] = name.split("/")
     const mark = kind === "restored" ? decodeRestored(text) : undefined

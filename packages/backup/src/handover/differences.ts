@@ -1,4 +1,5 @@
 /** Compares the keys of a database with a state of its archive. The database's write gate must be closed. */
+import type { WriteGate } from "@reefkv/embedded/internal"
 import type { Item } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BaseError } from "../base/BaseError.ts"
@@ -34,34 +35,27 @@ export const countOwnKeys = Effect.fnUntraced(function* (
   return count
 }, Effect.scoped)
 
-/** The memory that a key in a transaction needs besides its bytes, roughly. */
-const itemOverheadBytes = 200
-
 /**
- * Writes the differences in one transaction if they fit into a step, or into `heldBytesMax` of memory. Otherwise writes
- * them in steps.
+ * Writes the differences in steps of `stepBytes`. If there is more than one step, `mixed` makes reads wait from the
+ * first step until the last one has been written, which can be in a later call.
  */
 export const adoptTransactionalKeys = Effect.fnUntraced(function* (
   { data }: BackupEndpoint,
   state: ArchivedState,
-  {
-    heldBytesMax = 0,
-    stepBytes = stepBytesDefault
-  }: { readonly heldBytesMax?: number; readonly stepBytes?: number } = {}
+  { mixed, stepBytes = stepBytesDefault }: { readonly mixed?: WriteGate["mixed"]; readonly stepBytes?: number } = {}
 ) {
   const txn = data.kindsFor(["txn"])[0]!
   const needed = changes<BaseError>(txn.pages(everything, yield* data.heldTimestamp(everything)), yield* state("txn"))
   const items: Array<Item> = []
   let bytes = 0
-  let isWhole = true
   for (let page = yield* needed; page !== undefined; page = yield* needed) {
     for (const item of page) {
       items.push(item)
       bytes += item.key.length + (item.value?.length ?? 0)
-      if (bytes < stepBytes || (isWhole && bytes + items.length * itemOverheadBytes < heldBytesMax)) continue
+      if (bytes < stepBytes) continue
+      mixed?.begin(yield* data.timestamp)
       yield* txn.write(items.splice(0))
       bytes = 0
-      isWhole = false
     }
   }
   yield* txn.write(items)

@@ -67,7 +67,7 @@ const deleteAll = (archive: Archive, names: Stream.Stream<string, ArchiveError>)
   Stream.runDrain(Stream.mapEffect(names, (name) => archive.delete(name), { concurrency: deletesAtOnce }))
 
 /**
- * Lists the single objects of the log, except those that are marked as fences against durable writers (LogAppender.ts).
+ * Lists the single objects of the log, except those that are marked as fences against holders (LogAppender.ts).
  */
 const listDeletable = (archive: Archive): Stream.Stream<number, ArchiveError> => {
   const fences = new Set<number>()

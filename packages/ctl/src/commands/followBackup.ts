@@ -201,7 +201,7 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
 
 const forget = Effect.fnUntraced(function* (archive: Archive) {
   const { data, pd } = yield* root
-  const { forgetArchive, forgetReport } = yield* backups
+  const { forgetArchive, forgetHandovers, forgetReport } = yield* backups
   const to = archive.name
   const endpoint = yield* openEndpoint()
   const reports = yield* knownReports(endpoint)
@@ -219,6 +219,7 @@ const forget = Effect.fnUntraced(function* (archive: Archive) {
     const known = reports.length === 0 ? "" : `, but to ${reports.map((report) => report.to).join(" and ")}`
     return yield* new CtlError({ message: `the status has no continuous backup to ${to}${known}` })
   }
+  if (Option.isSome(data) && stopped.some(({ source }) => source === "option")) yield* forgetHandovers(endpoint)
   yield* Option.isSome(data)
     ? Effect.try({ try: () => forgetReport(data.value, to), catch: failedWith(data.value) })
     : (endpoint.reports?.forget(stopped) ??

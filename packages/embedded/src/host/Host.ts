@@ -32,6 +32,7 @@ import { makeIdleness } from "../time/idleness.ts"
 import { machineTime } from "../time/machineTime.ts"
 import { makeMovedClock } from "../time/movedClock.ts"
 import { divertWarnings } from "./divertWarnings.ts"
+import { trackHandoverRecord } from "./handoverRecord.ts"
 import { withLongerLocks } from "./Outages.ts"
 import { embeddedStoreConfig } from "./regionSizes.ts"
 import { SmallRegions } from "./SmallRegions.ts"
@@ -87,7 +88,9 @@ export interface HostedPart extends StorePart {
   readonly storeId: StoreId
   /** See `Tso.startLimitMs`. */
   readonly startLimitMs: number
+  /** The storage and the stores that serve other processes. */
   readonly storage: Storage
+  readonly guestStores: StorePart["stores"]
   /** The same part, with writes that bypass the write gate. */
   readonly ungated: StorePart
   /** Moves the time of timestamps and TTLs ahead. */
@@ -230,7 +233,14 @@ const start = Effect.fnUntraced(function* (
   const idleness = yield* Idleness
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(idleness.pause(checkClockEveryMs), checkClock)))
   yield* Effect.forkScoped(new SmallRegions(router, apiVersion, config).mergeAtIntervals)
-  const pd = makeInProcessPd(storeId, router, scheduler, damage)
+  // Only the part with the transactions has the records of a backup.
+  const onRecords =
+    apiVersion === "V2"
+      ? yield* trackHandoverRecord(options.gate, scheduler.updateBackupState, scheduler.client.timestamp)
+      : undefined
+  const updateBackupState: typeof scheduler.updateBackupState = (request) =>
+    Effect.tap(scheduler.updateBackupState(request), () => Effect.sync(() => onRecords?.(request)))
+  const pd = makeInProcessPd(storeId, router, { ...scheduler, updateBackupState }, damage)
   const served = sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage
   const backupSlot: BackupSlot = { answer: undefined }
   const pendingCleanup = () =>
@@ -250,7 +260,8 @@ const start = Effect.fnUntraced(function* (
     },
     backupSlot,
     stores: makeInProcessStores(storeId, options.gate.wrap(served), damage),
-    storage: options.gate.wrap(storage),
+    storage: options.gate.wrap(storage, { isForGuests: true }),
+    guestStores: makeInProcessStores(storeId, options.gate.wrap(served, { isForGuests: true }), damage),
     ungated: { apiVersion, pd, stores: makeInProcessStores(storeId, served, damage) },
     storeId,
     startLimitMs: scheduler.time.startLimitMs,

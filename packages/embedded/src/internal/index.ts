@@ -9,4 +9,5 @@ export {
   loadEngine
 } from "../engines/loadEngine.ts"
 export type { Obstacle } from "../host/gateReplies.ts"
+export { handoverRecordName } from "../host/handoverRecord.ts"
 export type { WriteGate, WritePolicy } from "../host/WriteGate.ts"

@@ -56,7 +56,12 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
   store: Store,
   directory: string | undefined,
   onEvent: OnEvent
-): Promise<{ readonly store: Store; readonly backupStatus?: ReadBackupStatus; readonly catchUp?: CatchUp }> => {
+): Promise<{
+  readonly store: Store
+  readonly backupStatus?: ReadBackupStatus
+  readonly catchUp?: CatchUp
+  readonly isStandby?: () => boolean
+}> => {
   if (directory === undefined) return { store }
   const read = async (isClosing: boolean) =>
     hasBackupReports(directory)
@@ -84,5 +89,8 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
     },
     archive: "the archive of the directory's owner"
   }
-  return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus, catchUp }
+  const { gate } = (await import("@reefkv/embedded/internal")).gateOf(store.embedded)
+  // A directory that refuses writes leaves the cleanup of expired rows to the archive's holder, like a standby.
+  const standby = hasBackupReports(directory) && { isStandby: () => gate.lacksBackup }
+  return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus, catchUp, ...standby }
 }

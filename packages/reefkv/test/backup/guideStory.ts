@@ -63,7 +63,7 @@ export const tell = async (title, programs, shop, { killAll, startAgain, status 
     const { text } = await programs.ctl(...status)
     return Date.parse(/to (\S+Z)$/m.exec(text)?.[1]) >= after.atMs - 20 || undefined
   })
-  const restore = await programs.ctl(...argumentsWith("restore s3://").slice(1, -1), before)
+  const restore = await programs.ctl(...argumentsWith("before.db restore").slice(1, -1), before)
   expect(restore.code, restore.text).toBe(0)
   const undone = await shop.run("undo")
   expect(undone).toMatchObject({ rows: found.rows + 1, newest: found.rows + 1, counter: found.rows + 1 })

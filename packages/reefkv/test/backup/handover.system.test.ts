@@ -1,17 +1,25 @@
 /** The handover of an archive through `open`: collections, housekeeping, guests and encryption. */
 import { expect, test } from "bun:test"
-import { cpSync } from "node:fs"
+import { cpSync, writeFileSync } from "node:fs"
 import { awaitCondition } from "@reefkv/process/testing"
 import { collection, open, queue, unchecked } from "../../src/index.ts"
 import { deletePrefix } from "../../src/keyValueAdapters/stringKeys.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
+import { nextAnswer } from "./holderAnswers.ts"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 120_000
 const row = { by: "test" }
 const openIn = ({ at }, name: string, more = {}, onEvent = (_) => {}) =>
   open(at(name), { backup: { to: at("archive"), restoreIfEmpty: true, ...more }, onEvent })
+
+/** Makes a call of a standby, and closes the holder once that has answered the standby's request. */
+const whileClosing = async (programs, holder, call, access = {}) => {
+  const answer = await nextAnswer(programs, access)
+  const [result] = await Promise.all([call(), answer().then(() => holder.close())])
+  return result
+}
 
 test.concurrent(
   "expiry and searches take no archive, and a delete finds a row that the standby lacks",
@@ -24,13 +32,14 @@ test.concurrent(
     await (await openIn(programs, "old")).close()
     await using next = await openIn(programs, "next")
     expect(await next.in(orders).by("by", "test").toArray()).toEqual([])
-    // The first deletion of expired rows is due after 0.3 s, and a handover would follow within a second.
+    // The first deletion of expired rows is due after 0.3 s.
     await Bun.sleep(2_000)
     await old.in(orders).put(["unsent"], row)
-    expect(await next.in(orders).delete(["unsent"])).toBe(true)
+    expect(await whileClosing(programs, old, () => next.in(orders).delete(["unsent"]))).toBe(true)
     await using third = await openIn(programs, "third")
     await next.in(orders).put(["later"], row)
-    expect(await third.transaction((tx) => tx.in(orders).delete(["later"]))).toBe(true)
+    const remove = () => third.transaction((tx) => tx.in(orders).delete(["later"]))
+    expect(await whileClosing(programs, next, remove)).toBe(true)
   },
   timeoutMs
 )
@@ -39,15 +48,18 @@ test.concurrent(
   "a guest is refused like its owner, also after it has become the owner",
   async () => {
     await using programs = makePrograms()
+    await using first = await openIn(programs, "first")
+    await first.in(orders).put(["first"], row)
     await using owner = await openIn(programs, "old")
-    const guest = startContainer(programs, "guest", { to: programs.at("archive") }, { callers: 2, directory: "old" })
-    await guest.prints("acknowledged", 5)
+    await owner.flushBackup()
+    await first.close()
     await using next = await openIn(programs, "next")
     await next.in(orders).put(["next"], row)
+    const guest = startContainer(programs, "guest", { to: programs.at("archive") }, { callers: 2, directory: "old" })
     await guest.prints("refused")
     await owner.close()
     await guest.prints("refused", 10)
-    expect(await next.in(orders).count()).toBe(guest.acknowledged().length + 1)
+    expect(await next.in(orders).count()).toBe(2)
     await next.close()
     await guest.prints("acknowledged")
   },
@@ -65,7 +77,12 @@ test.concurrent(
     }
     await write(openIn(programs, "old", { key }), "first")
     cpSync(programs.at("old"), programs.at("next"), { recursive: true })
-    await write(open(programs.at("old"), { onEvent: () => {} }), "unsent")
+    // A backup to a place that is away leaves the write unsent.
+    writeFileSync(programs.at("away"), "")
+    const cutOff = await open(programs.at("old"), { backup: { to: programs.at("away", "archive") }, onEvent() {} })
+    await cutOff.in(orders).put(["unsent"], row)
+    // The close may report that it could not send the write.
+    await Promise.allSettled([cutOff.close()])
     await write(openIn(programs, "next", { key }), "second")
     const events = []
     await write(
@@ -133,7 +150,7 @@ for (const [name, call, expected] of [
       await Promise.all([old.in(orders).delete(["gone"]), old.in(mails).cancel("gone"), old.in(names).delete(1)])
       await Promise.all([old.in(orders).put(["new"], row), send(old, "new")])
       await old.in(mails).repeat("yearly", 1, { cron: "0 0 1 1 *" })
-      expect(await call(next)).toBe(expected)
+      expect(await whileClosing(programs, old, () => call(next))).toBe(expected)
     },
     timeoutMs
   )
@@ -149,7 +166,7 @@ test.concurrent(
     await using next = await openIn(programs, "next", { key: newKey, oldKeys: [key] })
     await old.in(orders).put(["unsent"], row)
     const timestamp = await old.snapshot().timestamp()
-    await next.in(orders).put(["next"], row)
+    await whileClosing(programs, old, () => next.in(orders).put(["next"], row), { key: newKey, oldKeys: [key] })
     expect(await countIn(next)).toBe(3)
     const past = await countIn(next.snapshot({ timestamp })).catch(({ reason }) => reason)
     expect(past).toBe("too-old")
@@ -161,15 +178,55 @@ test.concurrent(
   "a second open in the old process does not outrank the new container when the first one closes",
   async () => {
     await using programs = makePrograms()
+    await using holder = await openIn(programs, "holder")
+    await holder.in(orders).put(["old"], row)
     await using first = await openIn(programs, "old")
     await using second = await openIn(programs, "old")
-    await second.in(orders).put(["old"], row)
+    await Promise.all([second.flushBackup(), holder.close()])
     await using next = await openIn(programs, "next")
     await next.in(orders).put(["next"], row)
     await first.close()
     const late = second.in(orders).put(["late"], row)
     expect(await late.catch(({ reason }) => reason)).toBe("refused")
     await next.in(orders).put(["last"], row)
+  },
+  timeoutMs
+)
+
+test.concurrent(
+  "an overlapping deploy adds a unique index after the old container has closed",
+  async () => {
+    await using programs = makePrograms()
+    const before = collection("names", { key: [Number], value: unchecked<{ name: string }>() })
+    await using old = await openIn(programs, "old")
+    await old.in(before).put([1], { name: "ada" })
+    await old.flushBackup()
+    await using next = await openIn(programs, "next")
+    expect(await next.in(names).get([1])).toEqual({ name: "ada" })
+    await old.in(before).put([2], { name: "bob" })
+    await whileClosing(programs, old, () => next.indexed(names))
+    await expect(next.in(names).put([3], { name: "bob" })).rejects.toMatchObject({ reason: "taken" })
+  },
+  timeoutMs
+)
+
+test.concurrent(
+  "ctl writes to a directory of handovers only through its program, or after the backup is forgotten",
+  async () => {
+    await using programs = makePrograms()
+    const ctl = (...args) => programs.ctl("--data", programs.at("db"), ...args)
+    {
+      await using db = await openIn(programs, "db")
+      await db.in(orders).put(["first"], row)
+      expect((await ctl("put", "beside", "1")).code).toBe(0)
+    }
+    expect(await ctl("put", "alone", "1")).toEqual({
+      code: 1,
+      text: expect.stringContaining("without that option backup")
+    })
+    expect((await ctl("get", "beside")).code).toBe(0)
+    expect((await ctl("backup", programs.at("archive"), "--forget")).code).toBe(0)
+    expect((await ctl("put", "alone", "1")).code).toBe(0)
   },
   timeoutMs
 )

@@ -51,6 +51,10 @@ const msOf = Effect.fnUntraced(function* (work) {
   return (yield* Clock.currentTimeMillis) - beganMs
 })
 
+/** Runs a write of a standby, and closes the holder while that write waits. */
+const whileClosing = (holder, write) =>
+  Effect.all([write, Effect.delay(holder.stop, 2_000)], { concurrency: "unbounded" })
+
 test(
   "a standby follows with GETs alone, and the old database refuses all writes until its successor dies",
   inWorld(function* ({ archive }) {
@@ -63,7 +67,8 @@ test(
     expect(yield* next.all).toEqual({ a: "1", b: "1" })
     expect(next.archive.requests).toMatchObject({ create: 0, list })
     yield* old.raw.put("raw", "1")
-    expect(yield* msOf(next.write({ migrated: "1" }))).toBeLessThan(2_500)
+    const release = Effect.delay(old.finish, 2_000)
+    expect(yield* msOf(Effect.all([next.write({ migrated: "1" }), release], { concurrency: 2 }))).toBeLessThan(3_000)
     expect(yield* next.raw.get("raw")).toBeDefined()
     const { raw } = old
     for (const write of [
@@ -88,31 +93,54 @@ test(
   })
 )
 
+const expectOutageError = Effect.fnUntraced(function* (db) {
+  const { message, reason } = yield* Effect.flip(db.write({ never: "" }))
+  expect([reason, message]).toEqual([
+    "deadline",
+    expect.stringMatching(/is away.*With a volume, remove restoreIfEmpty/)
+  ])
+})
+
 test(
-  "an outage stops no write of the holder, also after a restart, and does not count as its silence",
+  "a holder writes through a short outage, stops 6 s into a long one, and writes again after it",
+  inWorld(function* ({ archive }) {
+    const old = yield* start(archive)
+    yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+    old.archive.faults.isAway = true
+    yield* Effect.sleep(4_500)
+    expect(yield* msOf(old.write({ b: "1" }))).toBeLessThan(100)
+    yield* Effect.andThen(Effect.sleep(1_500), expectOutageError(old))
+    old.archive.faults.isAway = false
+    expect(yield* msOf(old.write({ c: "1" }))).toBeLessThan(2_500)
+    yield* old.stop
+    expect([yield* keysAt(archive), old.warnings]).toEqual([{ a: "1", b: "1", c: "1" }, []])
+  })
+)
+
+test(
+  "a holder that restarts during an outage reads but does not write, and an outage does not count as its silence",
   inWorld(function* ({ archive }) {
     const first = yield* start(archive)
     yield* first.write({ a: "1" })
     yield* first.stop
     first.archive.faults.isAway = true
     const old = yield* start(archive, first, first.archive)
-    yield* old.write({ b: "1" })
+    expect(yield* old.all).toEqual({ a: "1" })
+    yield* expectOutageError(old)
     old.archive.faults.isAway = false
-    yield* old.flush
+    yield* Effect.andThen(old.write({ b: "1" }), old.flush)
     const next = yield* start(archive)
     old.archive.faults.isAway = true
-    const waiting = yield* Effect.forkChild(Effect.flip(next.write({ never: "" })))
+    const waiting = yield* Effect.forkChild(expectOutageError(next))
     yield* Effect.sleep(4_000)
     next.archive.faults.isAway = true
-    expect(yield* Fiber.join(waiting)).toMatchObject({
-      reason: "deadline",
-      message: expect.stringContaining("is away")
-    })
-    expect(yield* msOf(old.write({ c: "1" }))).toBeLessThan(100)
+    yield* Fiber.join(waiting)
     next.archive.faults.isAway = false
+    const later = yield* Effect.forkChild(next.write({ d: "1" }))
     yield* Effect.sleep(5_000)
     old.archive.faults.isAway = false
-    yield* next.write({ d: "1" })
+    yield* old.write({ c: "1" })
+    yield* Effect.andThen(old.stop, Fiber.join(later))
     expect(yield* next.all).toEqual({ a: "1", b: "1", c: "1", d: "1" })
   })
 )
@@ -145,12 +173,20 @@ for (const isRestarted of [false, true]) {
 }
 
 test(
-  "a restored directory keeps what a program without the option has written to it",
+  "a directory refuses a program without the option, and keeps what such a program of release 0.13 has written",
   inWorld(function* ({ archive }) {
     const first = yield* start(archive)
     yield* Effect.andThen(first.write({ a: "1" }), first.stop)
     const built = yield* start(archive)
-    yield* Effect.andThen(built.stop, built.write({ seed: "1" }))
+    yield* built.stop
+    for (const write of [built.write({ a: "2" }), built.raw.put("r", ""), built.raw.compareAndSwap("r", undefined, "")])
+      expect(yield* Effect.flip(write)).toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining("--forget")
+      })
+    expect(yield* built.all).toEqual({ a: "1" })
+    gateOf(built.embedded).gate.isInHandovers = false
+    yield* built.write({ seed: "1" })
     yield* (yield* start(archive, built)).stop
     expect(yield* keysAt(archive)).toEqual({ a: "1", seed: "1" })
   })
@@ -176,6 +212,9 @@ test(
     yield* Effect.andThen(next.write({ a: "2" }), next.flush)
     expect(yield* next.all).toEqual({ ...(yield* store.all), a: "2" })
     const copy = yield* Effect.tap(openStore(), ({ endpoint }) => restoreIfEmpty(endpoint, archive))
+    const early = yield* startWriter(copy, archive)
+    expect((yield* Effect.flip(early.flush)).message).toContain("a database with restoreIfEmpty holds")
+    yield* Effect.andThen(early.close, next.finish)
     yield* (yield* startWriter(copy, archive)).flush
     yield* Effect.sleep(20_000)
     expect((yield* Effect.flip(next.write({ a: "3" }))).message).toContain("cannot hand it back")
@@ -196,7 +235,7 @@ for (const isKilled of [false, true]) {
       yield* Effect.sleep(3_000)
       const late = yield* start(archive)
       expect([slow.waiting, Object.keys(yield* early.all)]).toEqual([[heldName], ["a"]])
-      yield* isKilled ? old.kill : slow.latch.open
+      yield* isKilled ? old.kill : Effect.andThen(slow.latch.open, old.stop)
       yield* Effect.andThen(late.write({ b: "1" }), late.stop)
       yield* Effect.sleep(2_000)
       for (const keys of [yield* early.all, yield* late.all, yield* keysAt(archive)]) {
@@ -217,7 +256,7 @@ test(
       sleep: { value: (duration) => clock.sleep(duration) }
     })
     const next = yield* Effect.provideService(start(archive, yield* openStore()), Clock.Clock, slow)
-    yield* Effect.andThen(next.write({ b: "1" }), next.stop)
+    yield* Effect.andThen(whileClosing(old, next.write({ b: "1" })), next.stop)
     expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1" })
     expect(namesIn(archive, "handover/")).toEqual([])
   })
@@ -237,12 +276,9 @@ test(
   })
 )
 
-for (const [readMs, name] of [
-  [300, "catches up before it asks, so the holder writes meanwhile"],
-  [1_500, "asks all the same if it cannot catch up"]
-] as const) {
+for (const readMs of [300, 1_500]) {
   test(
-    `a standby that is far behind ${name}`,
+    `a standby that is far behind, at ${readMs} ms for each object, stops no write of the holder and gets them all`,
     inWorld(function* ({ archive }) {
       const old = yield* start(archive)
       yield* Effect.andThen(old.write({ a: "1" }), old.flush)
@@ -253,7 +289,7 @@ for (const [readMs, name] of [
           Effect.suspend(() => db.write({ [times.length]: "" })),
           Effect.map(Clock.currentTimeMillis, (ms) => times.push(ms))
         )
-      yield* Effect.forkChild(Effect.forever(Effect.delay(write(old), 200)))
+      const load = yield* Effect.forkChild(Effect.forever(Effect.delay(write(old), 200)))
       yield* Effect.sleep(readMs < 1_000 ? 40_000 : 5_000)
       // Each log object costs the standby the same time, once.
       const view = viewOf(archive)
@@ -266,9 +302,12 @@ for (const [readMs, name] of [
             : Effect.void
         )
       const next = yield* start(archive, volume, { ...view, read })
-      yield* Effect.retry(write(next), { times: 20 })
-      expect(yield* next.all).toMatchObject(yield* old.all)
-      if (readMs < 1_000) expect(times.at(-1)! - times.at(-2)!).toBeLessThan(4_000)
+      const waiting = yield* Effect.forkChild(Effect.retry(next.write({ next: "" }), { times: 20 }))
+      yield* Effect.sleep(30_000)
+      expect(Math.max(...times.slice(1).map((ms, i) => ms - times[i]!))).toBeLessThan(300)
+      expect((yield* Clock.currentTimeMillis) - times.at(-1)!).toBeLessThan(300)
+      yield* Fiber.interrupt(load).pipe(Effect.andThen(old.stop), Effect.andThen(Fiber.join(waiting)))
+      expect(yield* next.all).toEqual({ ...(yield* old.all), next: "" })
     })
   )
 }
@@ -292,7 +331,7 @@ for (const isSent of [true, false]) {
       const next = yield* start(archive, copy)
       yield* Effect.sleep(6_000)
       yield* old.write({ b: "2" })
-      yield* next.write({ c: "1" })
+      yield* Effect.all([next.write({ c: "1" }), Effect.delay(old.finish, 2_000)], { concurrency: 2 })
       expect(yield* refusalOf(old)).toContain("a newer one holds")
       yield* next.stop
       expect(yield* keysAt(archive)).toEqual({ a: "1", b: "2", c: "1" })
@@ -406,7 +445,7 @@ test(
     const copy = yield* byHand(archive)
     yield* send(old, { b: "1" })
     yield* markRestored(copy.endpoint, (yield* readTimeline(archive))!, facts)
-    yield* send(yield* start(archive, copy), { c: "1" })
+    yield* whileClosing(old, send(yield* start(archive, copy), { c: "1" }))
     expect([yield* copy.all, yield* keysAt(archive)]).toEqual(Array(2).fill({ a: "1", b: "1", c: "1" }))
   })
 )
@@ -453,14 +492,16 @@ test(
 )
 
 test(
-  "an outage stops no write of a restored copy that has written to an archive of its own",
+  "a restored copy that has written to an archive of its own holds that archive at once",
   inWorld(function* ({ archive }) {
     yield* send(yield* start(archive), { a: "1" })
     const [copy, other] = [yield* byHand(archive), makeMemoryArchive()]
     const writer = yield* startWriter(copy, other)
     yield* Effect.andThen(writer.flush, writer.close)
-    other.faults.isAway = true
-    yield* (yield* start(other, copy, other)).write({ b: "1" })
+    const next = yield* start(other, copy)
+    expect(yield* msOf(next.write({ b: "1" }))).toBeLessThan(1_000)
+    yield* next.stop
+    expect(yield* keysAt(other)).toEqual({ a: "1", b: "1" })
   })
 )
 
@@ -482,7 +523,7 @@ test(
     expect(yield* keysAt(archive)).toEqual({ b: "1", own: "1" })
     // The old refusal does not return after a later handover.
     const script = yield* start(archive)
-    yield* Effect.andThen(script.write({ c: "1" }), script.stop)
+    yield* Effect.andThen(other.finish, Effect.andThen(script.write({ c: "1" }), script.stop))
     yield* other.write({ d: "1" })
   })
 )
@@ -496,7 +537,7 @@ test(
     archive.objects.clear()
     yield* Effect.andThen(Effect.ignore(next.write({ b: "1" })), Effect.sleep(10_000))
     yield* send(old, { c: "1" })
-    expect(yield* refusalOf(next)).toContain("name another archive")
-    expect(yield* keysAt(archive)).toEqual({ a: "1", c: "1" })
+    expect((yield* Effect.flip(next.write({ never: "" }))).message).toContain("another database holds it")
+    expect([yield* next.all, yield* keysAt(archive)]).toEqual(Array(2).fill({ a: "1", c: "1" }))
   })
 )

@@ -4,6 +4,8 @@
  *
  * The holder A is cut off for about as long as B needs to take over. Then both write a burst, which is merged. They
  * close, and C, which has only followed so far, writes last.
+ *
+ * With and without `durable`, a database must not acknowledge a write while another one would admit a write.
  */
 import { expect } from "bun:test"
 import { Effect, Fiber } from "effect"
@@ -69,9 +71,12 @@ export const runHandover = async ({ accident, at, isDurable }: Case) => {
       return Effect.andThen(Effect.forkIn(endOutage(sender), scope), Effect.fail(away))
     }
     const torn: Array<unknown> = []
+    const running = new Set<{ handover: { isStandby: boolean } }>()
+    const overlaps: Array<string> = []
     const start = Effect.fnUntraced(function* (name: string) {
       const db = yield* startLinked(archive, { isDurable, tuning })
       db.link.send = sendOf(name)
+      running.add(db)
       // A read may fail, but must not show a part of a transaction.
       const look = Effect.ignore(Effect.map(db.all, (keys) => isWhole(keys) || torn.push({ name, keys })))
       yield* Effect.forkScoped(Effect.forever(Effect.delay(look, 1_000)))
@@ -90,6 +95,7 @@ export const runHandover = async ({ accident, at, isDurable }: Case) => {
       )
       const { length } = db.warnings
       if (!(yield* Effect.isSuccess(write))) return false
+      if ([...running].some((other) => other !== db && !other.handover.isStandby)) overlaps.push(key)
       // Without `durable`, a write is safe after a flush, unless the database has reported that it set writes aside.
       const isSafe = isDurable || (mustFlush && (yield* db.flush) === undefined && db.warnings.length === length)
       if (isSafe) safe.push(key)
@@ -106,19 +112,21 @@ export const runHandover = async ({ accident, at, isDurable }: Case) => {
     yield* Effect.sleep(1_500)
     cutOff.add("A by plan")
     const unsent = yield* Effect.forkChild(order(a, { mustFlush: false }))
+    const lateWrite = yield* Effect.forkChild(Effect.delay(order(a, { mustFlush: false }), 9_500))
     const takeover = yield* Effect.forkChild(Effect.andThen(order(b), burst(b)))
     yield* Effect.sleep(10_000)
     cutOff.delete("A by plan")
-    yield* Effect.andThen(Fiber.join(unsent), burst(a))
+    yield* Effect.andThen(Fiber.joinAll([unsent, lateWrite]), burst(a))
     yield* Fiber.join(takeover)
     yield* Effect.sleep(accident === undefined ? 0 : delayMs)
     const { counter } = yield* restoredKeys(archive)
     for (let ms = 0; ms < 70_000 && (yield* c.all).counter !== counter; ms += 2_000) yield* Effect.sleep(2_000)
     expect((yield* c.all).counter, "C has caught up").toBe(counter)
-    yield* Effect.andThen(a.stop, b.stop)
+    for (const db of [a, b]) yield* Effect.map(db.stop, () => running.delete(db))
     expect((yield* order(c)) || (yield* order(c)) || (yield* order(c)), "C writes").toBe(true)
     const restored = yield* restoredKeys(archive)
     expect(ordersIn(restored), "no write is lost").toEqual(expect.arrayContaining(safe))
+    expect(overlaps, "one writer at a time").toEqual([])
     expect([isWhole(restored), torn], "only whole transactions").toEqual([true, []])
     expect(yield* c.all, "C has the state of the archive").toEqual(restored)
   })()

@@ -1,10 +1,9 @@
 /** Background work in a deploy, and `flushBackup`, through `open`. */
 import { expect, test } from "bun:test"
-import { openLocation, readTimeline } from "@reefkv/backup/internal"
 import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { Effect } from "effect"
 import { open, queue, unchecked } from "../../src/index.ts"
 import { orders } from "./container.ts"
+import { holderIn, nextAnswer } from "./holderAnswers.ts"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 120_000
@@ -13,17 +12,6 @@ const mails = queue("mails", { value: unchecked() })
 const [key, newKey] = [7, 8].map((byte) => Buffer.alloc(32, byte).toString("base64"))
 const openIn = ({ at }, name: string, more = {}) =>
   open(at(name), { backup: { to: at("archive"), restoreIfEmpty: true, ...more }, onEvent() {} })
-const holderIn = async ({ at }, access = {}) =>
-  (await Effect.runPromise(Effect.flatMap(openLocation(at("archive"), access), readTimeline))).last.holder
-const nextAnswer = async (programs, access = {}) => {
-  const { turn } = await holderIn(programs, access)
-  return () =>
-    awaitCondition(
-      "an answer",
-      () => holderIn(programs, access).then((now) => (now.turn > turn ? now : undefined)),
-      60_000
-    )
-}
 const archivedOrders = async ({ at }) => {
   await using copy = await open(":memory:")
   await copy.restore(at("archive"))

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/embedded/internal"
-import { Duration, Effect, Exit, Fiber, Scope } from "effect"
+import { Clock, Duration, Effect, Exit, Fiber, Scope } from "effect"
 import { dayMs, gated, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
 
 const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), isDurable = false } = {}) {
@@ -31,11 +31,11 @@ const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), i
   return { ...store, ...backup, archive, events, handover, workInBackground, kill: Scope.close(scope, Exit.void) }
 })
 
-for (const isDurable of [true, false]) {
+for (const [isOldDurable, isDurable] of [true, false].flatMap((old) => [true, false].map((next) => [old, next]))) {
   test(
-    `a durable holder keeps the archive until it closes, and a ${isDurable ? "durable" : "plain"} successor writes within a second`,
+    `a ${isOldDurable ? "durable" : "plain"} holder keeps the archive until it closes, and a ${isDurable ? "durable" : "plain"} successor writes within a second`,
     inWorld(function* ({ archive }) {
-      const old = yield* start(archive, { isDurable: true })
+      const old = yield* start(archive, { isDurable: isOldDurable })
       yield* old.write({ a: "1" })
       const next = yield* start(archive, { isDurable })
       const error = yield* Effect.flip(next.write({ never: "" }))
@@ -71,15 +71,15 @@ for (const [end, events] of [
 }
 
 test(
-  "background work does not take an archive that was released to an older standby",
+  "background work does not take an archive from the standby that has taken it",
   inWorld(function* ({ archive }) {
     const old = yield* start(archive)
     yield* old.write({ a: "1" })
     const [next, unready] = [yield* start(archive), yield* start(archive)]
-    yield* unready.workInBackground
-    next.archive.faults.delayMsMax = 150
-    yield* next.write({ b: "1" })
-    expect([old.events, next.events, unready.handover.isStandby]).toEqual([["superseded"], [], true])
+    yield* Effect.andThen(old.finish, next.write({ b: "1" }))
+    yield* Effect.andThen(unready.workInBackground, Effect.sleep(30_000))
+    yield* next.write({ c: "1" })
+    expect([old.events, next.events, unready.handover.isStandby]).toEqual([[], [], true])
   })
 )
 
@@ -113,6 +113,57 @@ test(
   })
 )
 
+for (const isDurable of [true, false]) {
+  test(
+    `a holder that is cut off has stopped acknowledging before its successor begins (durable: ${isDurable})`,
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive, { isDurable })
+      yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+      const next = yield* start(archive, { isDurable })
+      yield* Effect.sleep(5_000)
+      let lastMs = yield* Clock.currentTimeMillis
+      const write = Effect.andThen(old.write({ a: "2" }), Clock.currentTimeMillis)
+      const load = Effect.ignore(Effect.map(write, (ms) => (lastMs = ms)))
+      old.archive.faults.isAway = true
+      yield* Effect.forkChild(Effect.forever(Effect.delay(load, 50)))
+      const firstMs = yield* Effect.andThen(next.write({ b: "1" }), Clock.currentTimeMillis)
+      yield* Effect.sleep(40_000)
+      expect(firstMs - lastMs).toBeGreaterThan(1_000)
+    })
+  )
+}
+
+test.each(["before", "after"])(
+  "a holder that pauses between the phases of a commit acknowledges nothing %s it has noticed its successor",
+  (when) =>
+    inWorld(function* ({ archive }) {
+      const old = yield* start(archive)
+      yield* Effect.andThen(old.write({ a: "1" }), old.flush)
+      const next = yield* start(archive)
+      // Put a store that accepts everything behind the gate, so that the test decides when each phase arrives.
+      const store = {
+        runBatched: (request, _deadlineMs, done, instead) => {
+          const refusal = instead?.({ refused: () => "refused", regionError: () => "undetermined" })
+          done(refusal ?? { case: request.case, value: { errors: [], onePcCommitTs: 0n } })
+        }
+      }
+      const gated = gateOf(old.embedded).gate.wrap(store)
+      const replies: Array<unknown> = []
+      const send = (kind, value) => gated.runBatched({ case: kind, value }, 0, (one) => replies.push(one.case ?? one))
+      const startVersion = yield* old.endpoint.data.timestamp
+      send("prewrite", { startVersion })
+      const commitVersion = yield* old.endpoint.data.timestamp
+      old.archive.faults.isAway = true
+      yield* next.write({ b: "1" })
+      if (when === "before") send("commit", { startVersion, commitVersion })
+      expect(replies).toEqual(["prewrite"])
+      old.archive.faults.isAway = false
+      yield* until("the event", () => old.events.includes("superseded"))
+      if (when === "after") send("commit", { startVersion, commitVersion })
+      expect(replies).toEqual(["prewrite", when === "before" ? "undetermined" : "refused"])
+    })()
+)
+
 test(
   "a holder whose last flush times out releases nothing, and writes on",
   inWorld(function* ({ archive }) {
@@ -124,12 +175,15 @@ test(
     const next = yield* start(archive)
     isStuck = true
     yield* old.raw.put("raw", "1")
+    const releasing = yield* Effect.forkChild(old.handover.release)
     expect((yield* Effect.flip(next.write({ never: "" }))).reason).toBe("deadline")
     yield* until("the end of the handover", () => !old.handover.isStandby)
+    yield* Fiber.interrupt(releasing)
     yield* old.write({ b: "1" })
     expect(yield* old.finish).toContain("within 8 s")
     expect([(yield* readTimeline(archive)).last.holder.isReleased, old.events]).toEqual([undefined, []])
     yield* slow.latch.open
+    expect(yield* old.finish).toBeUndefined()
     yield* Effect.andThen(next.write({ c: "1" }), next.flush)
     expect(yield* next.raw.get("raw")).toBeDefined()
     expect(yield* keysAt(archive)).toEqual({ a: "1", b: "1", c: "1" })

@@ -85,9 +85,14 @@ test(
         type: "backup-stalled",
         message: expect.stringContaining("without the option backup")
       })
-      await order(script)
+      expect(await failureOf(order(script))).toMatch(/^refused: .*without that option backup/)
     }
-    await (await open(directory, options)).close()
+    {
+      await using db = await open(directory, options)
+      await using script = await open(directory, { onEvent })
+      await order(script)
+      expect(await look(db)).toMatchObject({ rows: 3 })
+    }
     rmSync(directory, { recursive: true })
     await using db = await open(directory, options)
     expect(await look(db)).toMatchObject({ rows: 3, counter: 3 })
@@ -97,13 +102,15 @@ test(
 )
 
 test(
-  "an archive that is away stops only the restore of an empty database",
+  "an archive that is away stops only the start of an empty database",
   async () => {
     await using files = makePrograms()
     const directory = files.at("db")
     writeFileSync(files.at("mount"), "")
-    const backup = { to: files.at("mount", "archive"), restoreIfEmpty: true }
-    expect(await failureOf(open(directory, { backup }))).toContain(backup.to)
+    const backup = { to: files.at("mount", "archive") }
+    const restoring = { ...backup, restoreIfEmpty: true }
+    for (const one of [backup, restoring])
+      expect(await failureOf(open(directory, { backup: one }))).toContain(backup.to)
     {
       await using db = await open(directory)
       expect(await db.backupStatus()).toBeUndefined()
@@ -116,7 +123,7 @@ test(
     rmSync(files.at("mount"))
     await eventOf(events, "backup-current")
     await db.close()
-    await using copy = await open({ backup, onEvent: () => {} })
+    await using copy = await open({ backup: restoring, onEvent: () => {} })
     expect(await look(copy)).toMatchObject({ rows: 2 })
   },
   timeoutMs
@@ -143,6 +150,10 @@ test(
       last: "backup-incomplete"
     })
     expect(await visit("db", { ...backup, key: "cd".repeat(32) })).toEqual(refused(/encrypted/))
+    {
+      await using other = await open(files.at("other"))
+      await order(other)
+    }
     expect(await visit("other", backup)).toEqual(refused(/is the archive of another database/))
     rmSync(backup.to, { recursive: true })
     expect((await visit("db", backup)).told[0]).toMatch(/^backup-gap: .* has lost the backup of this database/)

@@ -2,8 +2,9 @@
 import { expect, test } from "bun:test"
 import { logName, readLogObject, readTimeline, restoreAt } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
+import { gateOf } from "@reefkv/embedded/internal"
 import { composeTimestamp } from "@reefkv/wire"
-import { Effect, Fiber, Latch } from "effect"
+import { Duration, Effect, Fiber, Latch } from "effect"
 import { encodeLogObject } from "../../../backup/src/log/LogObject.ts"
 import { inWorld, moment, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
 import { away, lastNumberIn, restoredKeys, startLinked } from "./standbyWorld.ts"
@@ -219,6 +220,28 @@ test(
   })
 )
 
+test(
+  "while a database drops its unsent writes in steps, an earlier snapshot reads on, and a later one waits for the end",
+  inWorld(function* ({ archive }) {
+    let writes = 0
+    const beforeWrite = () => Effect.sleep(++writes === 3 ? 5_000 : 10)
+    const { old } = yield* superseded(archive, { stepBytes: 1 }, beforeWrite)
+    const endsIn = (snapshot) =>
+      Effect.map(Effect.all([snapshot.get("a"), snapshot.get("f")]), (values) => Buffer.concat(values).toString())
+    const earlier = old.txn.snapshot()
+    expect(yield* endsIn(earlier)).toBe("11")
+    yield* old.connectAgain
+    yield* until("the third step", () => writes === 3)
+    expect(yield* endsIn(earlier)).toBe("11")
+    expect(old.txn.newestNow(Buffer.from("a"))).toBeUndefined()
+    const between = old.txn.snapshot()
+    const timestamp = yield* between.timestamp
+    const [time, ends] = yield* Effect.timed(endsIn(between))
+    expect([ends, Duration.toMillis(time) > 4_000]).toEqual(["00", true])
+    expect((yield* Effect.flip(endsIn(old.txn.snapshot({ timestamp })))).reason).toBe("too-old")
+  })
+)
+
 test.each([false, true])(
   "an interrupted drop of unsent writes never reaches the log (with a restart: %p)",
   (restarts) =>
@@ -226,10 +249,11 @@ test.each([false, true])(
       let [writes, isFailing] = [0, true]
       const failure = new KvError({ reason: "refused", message: "the disk is full" })
       const beforeWrite = () => (++writes > 2 && isFailing ? Effect.fail(failure) : Effect.void)
-      const { next, old } = yield* superseded(archive, { stepBytes: 1, heldBytes: 0 }, beforeWrite)
+      const { next, old } = yield* superseded(archive, { stepBytes: 1 }, beforeWrite)
       yield* old.connectAgain
       yield* until("the interruption", () => writes > 2)
       yield* Effect.andThen(old.disconnect, next.stop)
+      expect((yield* Effect.flip(old.all)).message).toContain("reads wait until this standby has replaced its rows")
       isFailing = false
       const db = restarts
         ? yield* Effect.andThen(old.kill, startLinked(archive, { isDurable: false, volume: old }))
@@ -296,6 +320,9 @@ test(
         killed.kill
       )
     }
+    // Release 0.13 marks only the fences against durable holders, which keeps retention from deleting them.
+    expect(namesIn(archive, "log/-fence")).toContain("log/-fence-000000000003")
+    for (const name of namesIn(archive, "log/-fence")) archive.objects.delete(name)
     const next = yield* startLinked(archive, { isDurable: false })
     yield* send(next, { a: "1" })
     yield* until("retention", () => !archive.objects.has(logName(3)))
@@ -309,18 +336,15 @@ test(
 )
 
 test(
-  "a former holder that restarts during an outage sets aside what it has written beside its successor",
+  "a former holder that restarts during an outage acknowledges no write beside its successor",
   inWorld(function* ({ archive }) {
     const first = yield* startLinked(archive, { isDurable: false })
     yield* Effect.andThen(first.write({ a: "1" }), first.stop)
     yield* send(yield* startLinked(archive, { isDurable: false }), { b: "1" })
     const old = yield* startLinked(archive, { isDurable: false, volume: first, send: () => Effect.fail(away) })
-    yield* Effect.andThen(old.write({ beside: "1" }), old.connectAgain)
-    yield* Effect.andThen(
-      until("the warning", () => old.warnings.length > 0),
-      Effect.sleep(1_000)
-    )
-    expect(old.warnings).toEqual([expect.stringContaining("its changes of 1 key")])
+    expect((yield* Effect.flip(old.write({ beside: "1" }))).reason).toBe("deadline")
+    yield* Effect.andThen(old.connectAgain, Effect.sleep(5_000))
+    expect(old.warnings).toEqual([])
     expect([yield* old.all, yield* restoredKeys(archive)]).toEqual(Array(2).fill({ a: "1", b: "1" }))
   })
 )
@@ -394,6 +418,8 @@ test.each([false, true])(
       const base = hold(standby, ({ name }) => name.startsWith("base/"))
       yield* until("the comparison", () => base.held.length > 0)
       yield* standby.kill
+      // Release 0.13 lets a program write without the option `backup`.
+      gateOf(standby.embedded).gate.isInHandovers = false
       if (hasUnsent) yield* standby.write({ a: "without the backup" })
       const again = yield* startLinked(archive, { isDurable: false, volume: standby })
       yield* Effect.sleep(3_000)

@@ -1,6 +1,7 @@
 /** Twenty overlapping deploys under load on a real S3 server. It prints the acknowledged rows that are missing afterwards. */
 import { expect, test } from "bun:test"
 import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
+import { awaitCondition } from "@reefkv/process/testing"
 import { open } from "../../src/index.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
@@ -10,9 +11,9 @@ const fates = [
   "replaces",
   "dies unused",
   "replaces a killed one",
-  "dies after writes",
+  "dies while its writes wait",
   "replaces",
-  "closes after writes"
+  "closes while its writes wait"
 ]
 const lagMsMax = 3_000
 
@@ -31,13 +32,16 @@ test.skipIf(minioPath === undefined)(
       const fate = fates[(deploy - 1) % fates.length]
       const next = startContainer(programs, `c${deploy}`, backup, { callers: fate === "dies unused" ? 0 : 4 })
       all.push(next)
-      await (fate === "dies unused" ? next.prints("ready") : next.prints("acknowledged", 60))
-      if (fate === "dies after writes") killedAtMs.set(next, Date.now())
+      await awaitCondition("the start", () => next.process.lines.find(({ text }) => text.startsWith("ready")), 60_000)
+      await serving.prints("acknowledged", 200)
+      expect(next.acknowledged()).toEqual([])
+      if (fate === "replaces a killed one") killedAtMs.set(serving, Date.now())
       const leaving = fate.startsWith("replaces") ? serving : next
       await (/dies|killed/.test(fate) ? leaving.process.kill() : leaving.process.stop())
       if (leaving === serving) serving = next
       console.log(`deploy ${deploy} ${fate}, at ${Math.round(performance.now() / 1_000)} s`)
     }
+    await serving.prints("acknowledged", 20)
     await serving.process.stop()
 
     await using db = await open(programs.at("last"), { backup: { ...backup, restoreIfEmpty: true }, onEvent: () => {} })

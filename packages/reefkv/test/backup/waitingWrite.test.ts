@@ -54,6 +54,9 @@ test(
     const waiting = yield* Effect.scoped(
       Effect.gen(function* () {
         yield* start(archive, false, { volume: store })
+        // Release 0.13 lets the write commit when its backup has closed.
+        const { gate } = gateOf(store.embedded)
+        yield* Effect.addFinalizer(() => Effect.sync(() => Object.assign(gate, { isInHandovers: false })))
         // The holder declines with a log object, which moves the standby's position.
         return yield* Effect.tap(Effect.forkChild(store.write({ b: "2" })), Effect.sleep(1_500))
       })

@@ -91,15 +91,14 @@ describe.skipIf(!hasCommit(previousRelease.commit))(`from ${previousRelease.vers
       for (const [directory, checkout] of Object.entries({ upgraded: today, "rolled-back": previous })) {
         await writesGoOn(holder)
         const standby = await writers.start(checkout, directory, { backup })
-        // A durable holder keeps the archive until it closes. Any other hands it over at the standby's first write.
-        if (durable) await writesGoOn(holder)
-        else await holder.waitForLine(/^failed refused$/, waitMs)
+        // The holder keeps the archive until it closes.
+        await writesGoOn(holder)
         await stop(holder)
         holder = standby
       }
       await writesGoOn(holder)
       await stop(holder)
-      expect(new Set(printed("failed", ...writers.all))).toEqual(new Set(durable ? [] : ["refused"]))
+      expect(printed("failed", ...writers.all)).toEqual([])
       for (const type of ["backup-gap", "backup-incomplete", "failed"]) {
         expect(printed("event", ...writers.all)).not.toContain(type)
       }

@@ -69,7 +69,8 @@ test("a copy whose other writes have left no difference follows the holder as a 
   await old.in(rows).put("after", 1)
   await old.flushBackup()
   await using db = await open(directory, options)
-  await db.in(rows).put("own", 1)
+  await db.flushBackup()
+  await Promise.all([db.in(rows).put("own", 1), old.close()])
   expect(await db.in(rows).count()).toBe(3)
 })
 

@@ -16,10 +16,11 @@ export const inHandovers: MutantsByName = {
     to: "Effect.succeed(true)"
   },
   "woken-holder-does-not-check": {
-    what: "a holder that was frozen acknowledges writes without a look at the archive",
+    what: "a holder that was frozen or cut off acknowledges writes after the end of its lease",
     workload: "deploys",
-    in: "Tenure.noticePause",
-    from: "this.doubt = { sinceMs: nowMs }"
+    in: "Tenure.confirm",
+    from: "this.confirmedAt = sentAt",
+    to: "this.confirmedAt = { nowMs: Infinity, wallMs: Infinity }"
   },
   "successor-does-not-wait": {
     what: "a standby takes the archive without waiting for the answer to its request",
@@ -77,8 +78,7 @@ export const inHandovers: MutantsByName = {
     what: "a standby that compares all keys shows a mix of two states",
     workload: "standbys",
     in: "adoptTransactionalKeys",
-    from: "let isWhole = true",
-    to: "let isWhole = false"
+    from: "mixed?.begin(yield* data.timestamp)"
   },
   "first-crash-blocks-the-archive": {
     what: "no container starts after the first one was killed before its first base",

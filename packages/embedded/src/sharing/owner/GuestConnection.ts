@@ -231,7 +231,8 @@ export class GuestConnection {
     else ask()
   }
 
-  private askStore({ storage, storeId, stores }: HostedPart, frame: Frame, record: RecordStep | undefined): void {
+  private askStore(hosted: HostedPart, frame: Frame, record: RecordStep | undefined): void {
+    const { guestStores: stores, storage, storeId } = hosted
     const connection = stores.connected(storeId)
     if (connection === undefined) {
       // The store has stopped, and `resolve` returns the reason.

@@ -1,0 +1,106 @@
+/** What `open` checks with the option `backup` but without `restoreIfEmpty`, and without the option. */
+import { expect, test } from "bun:test"
+import { existsSync } from "node:fs"
+import { open } from "../../src/index.ts"
+import { pause, useVirtualTime } from "../virtualTime.ts"
+import { orders } from "./container.ts"
+import { makePrograms } from "./programs.ts"
+
+useVirtualTime()
+
+const timeoutMs = 120_000
+const row = { by: "test" }
+const openIn = ({ at }, name: string, more = {}) =>
+  open(name === ":memory:" ? name : at(name), { backup: { to: at("archive"), ...more }, onEvent() {} })
+const write = async (opening, id: string) => {
+  await using db = await opening
+  await db.in(orders).put([id], row)
+}
+const archivedCount = async ({ at }) => {
+  await using copy = await open(":memory:")
+  await copy.restore(at("archive"))
+  return await copy.in(orders).count()
+}
+const refused = (text: string) => ({ reason: "refused", message: expect.stringContaining(text) })
+
+test(
+  "a new database is refused beside an archive with data, and opens after a restore",
+  async () => {
+    await using files = makePrograms()
+    await write(openIn(files, "volume"), "first")
+    await (await open(files.at("opened"))).close()
+    for (const name of ["absent", "opened", ":memory:"])
+      await expect(openIn(files, name)).rejects.toMatchObject(refused("is new and empty, but its archive"))
+    expect(existsSync(files.at("absent"))).toBe(false)
+    {
+      await using db = await open(files.at("opened"))
+      await db.restore(files.at("archive"))
+    }
+    await write(openIn(files, "opened"), "second")
+    expect(await archivedCount(files)).toBe(2)
+  },
+  timeoutMs
+)
+
+test(
+  "several opens begin one new database, which also opens again while it has no rows",
+  async () => {
+    await using files = makePrograms()
+    const all = await Promise.all([1, 2, 3].map(() => openIn(files, "db")))
+    await all[0].flushBackup()
+    for (const db of [await openIn(files, "db"), ...all]) await db.close()
+    await write(openIn(files, "db"), "first")
+    expect(await archivedCount(files)).toBe(1)
+  },
+  timeoutMs
+)
+
+test.each([{ restoreIfEmpty: true }, { durable: true }])(
+  "a directory with %j refuses the writes of a script, until its last holder has removed the option",
+  async (handsOver) => {
+    await using files = makePrograms()
+    await write(openIn(files, "volume", handsOver), "first")
+    await write(openIn(files, "other", handsOver), "second")
+    {
+      await using script = await open(files.at("volume"), { onEvent() {} })
+      expect(await script.in(orders).get(["first"])).toEqual(row)
+      await expect(script.in(orders).put(["script"], row)).rejects.toMatchObject(refused("without that option backup"))
+    }
+    await expect(openIn(files, "volume")).rejects.toMatchObject(refused("another database has held the archive"))
+    await write(openIn(files, "volume", handsOver), "third")
+    await (await openIn(files, "volume")).close()
+    await write(open(files.at("volume"), { onEvent() {} }), "script")
+    await (await openIn(files, "volume")).close()
+    expect(await archivedCount(files)).toBe(4)
+  },
+  timeoutMs
+)
+
+test(
+  "a directory that restoreIfEmpty has filled continues the archive without that option",
+  async () => {
+    await using files = makePrograms()
+    await write(openIn(files, "lost", { restoreIfEmpty: true }), "first")
+    await (await openIn(files, "new", { restoreIfEmpty: true })).close()
+    await write(openIn(files, "new"), "second")
+    expect(await archivedCount(files)).toBe(2)
+  },
+  timeoutMs
+)
+
+test(
+  "a script that only reads a directory of handovers leaves its expired rows alone",
+  async () => {
+    await using files = makePrograms()
+    {
+      await using db = await openIn(files, "volume", { restoreIfEmpty: true })
+      await db.in(orders).put(["brief"], row, { ttl: "20s" })
+    }
+    const events = []
+    await using script = await open(files.at("volume"), { onEvent: ({ type }) => events.push(type) })
+    await script.in(orders).count()
+    await pause(120_000)
+    expect([await script.in(orders).count(), events]).toEqual([0, ["backup-stalled"]])
+  },
+  timeoutMs
+)
