@@ -1,6 +1,6 @@
 # Build the image with `docker build --file deploy/Dockerfile --tag reefkv .`
 #
-# Without arguments, a container runs a whole cluster for development and CI:
+# Without arguments, a container runs a whole cluster for development and CI, with its data in the volume:
 #   docker run --rm --publish 127.0.0.1:2379:2379 --publish 127.0.0.1:20160:20160 reefkv
 # With arguments, it runs that command: `node …`, `scheduler …`, `store …` or `ctl …`. See compose.yaml.
 FROM node:26-trixie-slim AS build
@@ -21,4 +21,5 @@ EXPOSE 2379 20160
 VOLUME /var/lib/reefkv
 ENTRYPOINT ["reefkv"]
 # The default cluster has one store, because each store needs its own published port.
-CMD ["start", "--stores", "1", "--host", "0.0.0.0", "--advertise", "127.0.0.1", "--store-port", "20160"]
+# It has no authentication, so publish its ports only on 127.0.0.1.
+CMD ["start", "--stores", "1", "--data", "/var/lib/reefkv", "--host", "0.0.0.0", "--insecure", "--advertise", "127.0.0.1", "--store-port", "20160"]

@@ -1,4 +1,5 @@
 # Runs a scheduler and three stores on one machine: `docker compose --file deploy/compose-separate.yaml up --build`.
+# This cluster is for tests. It has no authentication (`--insecure`).
 #
 # With `--detach --wait` the command returns when all services are ready.
 #
@@ -29,7 +30,7 @@ services:
     hostname: scheduler
     command: >-
       scheduler --server.addr 0.0.0.0:2379 --server.advertise-addr scheduler:2379
-      --storage.data-dir /var/lib/reefkv
+      --storage.data-dir /var/lib/reefkv --insecure
     healthcheck: { <<: *health, test: ["CMD", "reefkv", "ctl", "ready"] }
     # This port is published for the dashboard.
     ports: ["127.0.0.1:2379:2379"]
@@ -39,21 +40,21 @@ services:
     hostname: store-1
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-1:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --insecure
     volumes: ["store-1:/var/lib/reefkv"]
   store-2:
     <<: *server
     hostname: store-2
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-2:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --insecure
     volumes: ["store-2:/var/lib/reefkv"]
   store-3:
     <<: *server
     hostname: store-3
     command: >-
       store --server.addr 0.0.0.0:20160 --server.advertise-addr store-3:20160 --server.status-addr 0.0.0.0:20180
-      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv
+      --pd.endpoints scheduler:2379 --storage.data-dir /var/lib/reefkv --insecure
     volumes: ["store-3:/var/lib/reefkv"]
   ctl:
     <<: *reefkv

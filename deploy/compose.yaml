@@ -1,4 +1,5 @@
 # Runs three nodes on one machine: `docker compose --file deploy/compose.yaml up --build`.
+# This cluster is for tests. It has no authentication (`--insecure`).
 #
 # With `--detach --wait` the command returns when all services are ready.
 #
@@ -27,19 +28,19 @@ services:
     <<: *node
     build: { context: .., dockerfile: deploy/Dockerfile }
     hostname: node-1
-    command: node --data /var/lib/reefkv --host node-1 --peers node-1,node-2,node-3
+    command: node --data /var/lib/reefkv --host node-1 --peers node-1,node-2,node-3 --insecure
     # This port is published for the dashboard.
     ports: ["127.0.0.1:2379:2379"]
     volumes: ["node-1:/var/lib/reefkv"]
   node-2:
     <<: *node
     hostname: node-2
-    command: node --data /var/lib/reefkv --host node-2 --peers node-1,node-2,node-3
+    command: node --data /var/lib/reefkv --host node-2 --peers node-1,node-2,node-3 --insecure
     volumes: ["node-2:/var/lib/reefkv"]
   node-3:
     <<: *node
     hostname: node-3
-    command: node --data /var/lib/reefkv --host node-3 --peers node-1,node-2,node-3
+    command: node --data /var/lib/reefkv --host node-3 --peers node-1,node-2,node-3 --insecure
     volumes: ["node-3:/var/lib/reefkv"]
   ctl:
     <<: *reefkv

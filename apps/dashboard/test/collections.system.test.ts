@@ -40,7 +40,6 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
   let browser: Browser
   let page: Page
   let url: string
-  let urlWithKey: string
   let letterId: string
 
   beforeAll(async () => {
@@ -49,7 +48,6 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     dashboard = spawnProcess({ name: "reefkv", main, args: ["dashboard", directory] })
     ;[url] = await dashboard.waitForLine(/http:\S+/)
-    ;[urlWithKey] = await dashboard.waitForLine(/http:\S+key=\S+/)
     browser = await launch()
     page = await browser.newPage({ viewport: laptop })
     page.setDefaultTimeout(scaled(waitMs))
@@ -134,7 +132,7 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
   }
   const summary = () => page.getByRole("region", { name: "State of the queues" })
 
-  test("the first page leads to a dead letter with its stack and causes, which only reads without the key", async () => {
+  test("the first page leads to a dead letter with its stack and causes", async () => {
     await page.goto(url)
     await page
       .getByRole("region", { name: "Queues", exact: true })
@@ -147,10 +145,13 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     await shows(/no mailbox <ada>\s+at /)
     await shows(/<img src=x> is closed\s+at /)
     await shows("Failed")
-    await confirm("Discard")
-    await shows("this address only reads")
-    await button("Cancel").click()
     expect([await page.locator("main img").count(), (await emails().counts()).dead]).toEqual([0, 1])
+  })
+
+  test("without the key, the page says which address to open", async () => {
+    await page.goto(url.replace(/\?.*/, ""))
+    await shows("Open the address that `reefkv dashboard` has printed")
+    expect(await page.getByText("emails").count()).toBe(0)
   })
 
   test("nonsense in the address gets a message, and every view fits on a phone", async () => {
@@ -178,7 +179,7 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     expect(errors).toEqual([])
   })
 
-  test("with the key, a queue is paused and resumed, and its dead letters are resent and discarded", async () => {
+  test("a queue is paused and resumed, and its dead letters are resent and discarded", async () => {
     const name = "<i>faxes</i> #1"
     const faxes = db.in(queue(name, { value: unchecked() }))
     const failAll = async (count) => {
@@ -188,7 +189,7 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     }
     for (const id of ["a", "b", "c", "d"]) await faxes.send(id, { id })
     await failAll(4)
-    await page.goto(urlWithKey)
+    await page.goto(url)
     await summary().getByRole("link", { name: "4 dead letters" }).click()
     await confirm("Pause the queue", "Pause")
     await shows("This queue is paused")

@@ -21,14 +21,12 @@ describe.skipIf(chromiumPath === undefined)("the page of a queue", () => {
   let browser: Browser
   let page: Page
   let url: string
-  let urlWithKey: string
 
   beforeAll(async () => {
     db = await open(directory, { onEvent: () => {} })
     const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     dashboard = spawnProcess({ name: "reefkv", main, args: ["dashboard", directory] })
     ;[url] = await dashboard.waitForLine(/http:\S+/)
-    ;[urlWithKey] = await dashboard.waitForLine(/http:\S+key=\S+/)
     browser = await launch()
     page = await browser.newPage({ viewport: laptop })
     page.setDefaultTimeout(scaled(waitMs))
@@ -68,7 +66,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a queue", () => {
     await awaitCondition("a job runs", async () => (await emails().counts()).running || undefined)
     await page.goto(`${url}#collections/emails?state=running`)
     await shows(new RegExp(`:${process.pid}$`))
-    await page.goto(urlWithKey)
+    await page.goto(url)
     await summary().getByText("a handler hangs").waitFor()
     await summary().getByRole("link", { name: "<i>payouts" }).click()
     await shows("<b>ada")
@@ -94,7 +92,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a queue", () => {
     const handle = ({ id, value }) => (value === 1 ? Promise.reject(new Error("<img src=x> 503")) : done.push(id))
     hooks.consume(handle, { keepOrder: true, retry: "1h" })
     await awaitCondition("both are held", async () => (await hooks.status()).heldGroupCount === 2 || undefined)
-    await page.goto(urlWithKey)
+    await page.goto(url)
     await summary().getByText("2 groups are held").waitFor()
     await summary().getByRole("link", { name: "hooks" }).click()
     const row = (text) => page.getByRole("region", { name: "Held groups" }).getByRole("row").filter({ hasText: text })

@@ -19,10 +19,13 @@ import {
   storeEventLine
 } from "@reefkv/process"
 import {
+  dataVariables,
   encodingFlag,
   engineFlag,
   engineText,
   readSharedConfig,
+  refuseVariables,
+  securityVariables,
   sharedConfigFlag,
   textFlag
 } from "@reefkv/process/internal"
@@ -128,6 +131,8 @@ const playground = Command.make("playground", flags, (input) =>
     Effect.gen(function* () {
       const problems = problemsOf(input)
       if (problems.length > 0) return yield* new ConfigProblems({ problems })
+      yield* refuseVariables(securityVariables, "the playground takes its certificates from --tls")
+      yield* refuseVariables(dataVariables, "the playground takes its directory from --data")
       // Read the user's files before anything starts, so that an error in them shows first.
       const { settings, values } = yield* readSharedConfig({
         path: input.config,
@@ -141,7 +146,10 @@ const playground = Command.make("playground", flags, (input) =>
         isOneProcess: !input.processes
       })
       const { engine } = values.storage
-      yield* loadEngine(engine)
+      if (!(yield* loadEngine(engine)).durable && Option.isSome(input.data)) {
+        const problem = `--data would be ignored, because the engine ${engine} keeps no files. Leave it out, or choose another engine`
+        return yield* new ConfigProblems({ problems: [problem] })
+      }
       const named = Option.getOrUndefined(input.load)
       const ownData =
         named === undefined || ["cities", "none"].includes(named)

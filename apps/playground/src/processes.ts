@@ -1,6 +1,6 @@
 /** Runs the scheduler and the stores as processes of their own; SIGTERM stops them. */
 import { fileURLToPath } from "node:url"
-import { localGroup, StartError } from "@reefkv/process"
+import { loadEngine, localGroup, StartError } from "@reefkv/process"
 import { Deferred, Effect, Stream } from "effect"
 import { ChildProcess, type ChildProcessSpawner } from "effect/process"
 import { type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } from "./Cluster.ts"
@@ -58,9 +58,12 @@ const start = Effect.fnUntraced(function* (
   name: string,
   flags: Readonly<Record<string, string>>
 ) {
+  // A server refuses a data directory if its engine keeps no files.
+  const { durable } = yield* loadEngine(options.engine)
+  const used = Object.entries(flags).filter(([key]) => durable || key !== "storage.data-dir")
   const child = yield* ChildProcess.make(
     process.execPath,
-    [mainOf(app), ...Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value])],
+    [mainOf(app), ...used.flatMap(([key, value]) => [`--${key}`, value])],
     { stdin: "ignore", killSignal: "SIGTERM", forceKillAfter: stopTimeoutMs }
   ).pipe(Effect.mapError((error) => new StartError({ message: `${name}: ${error.message}` })))
   const said: Array<string> = []

@@ -86,7 +86,7 @@ describe("a scheduler that cannot start", () => {
       const [inUse, ofStore, engine, truncated] = await Promise.all([
         refusal(workplace, { "storage.data-dir": scheduler.directory, "server.addr": `127.0.0.1:${port}` }),
         refusal(workplace, { "storage.data-dir": store.directory }),
-        refusal(workplace, { "storage.data-dir": store.directory, "storage.engine": "memory" }),
+        refusal(workplace, { "storage.data-dir": store.directory, "storage.engine": "rocksdb" }),
         refusal(workplace, { "storage.data-dir": damaged })
       ])
       taken.close()
@@ -96,7 +96,7 @@ describe("a scheduler that cannot start", () => {
       expect(ofStore).toBe(
         "1 error: the data directory holds data that no scheduler wrote, such as a store's: give the scheduler a directory of its own"
       )
-      expect(engine).toContain('the directory was written by engine "sqlite" and cannot be opened by "memory"')
+      expect(engine).toContain('the directory was written by engine "sqlite" and cannot be opened by "rocksdb"')
       expect(truncated).toStartWith(`1 error: ${join(damaged, "data.db")}: the file has 5000 bytes`)
       expect(directories.map(directoryBytes)).toEqual(before)
     },

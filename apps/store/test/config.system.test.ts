@@ -25,7 +25,6 @@ labels = ["zone=a", "disk=ssd"]
 endpoints = ["http://${cluster.scheduler.address}"]
 [storage]
 engine = "sqlite"
-data-dir = "${join(workplace.directory, "data")}"
 api-version = "v1"
 [raftstore]
 split-check-interval = "7s"

@@ -28,7 +28,11 @@ const baseFlags: Flags = {
 const start = (workplace: Workplace, flags: Flags, env: Readonly<Record<string, string>> = {}) =>
   workplace.start(
     "store",
-    flagArgs({ ...baseFlags, "storage.data-dir": join(workplace.directory, "data"), ...flags }),
+    flagArgs({
+      ...baseFlags,
+      ...(flags["storage.engine"] === "memory" ? {} : { "storage.data-dir": join(workplace.directory, "data") }),
+      ...flags
+    }),
     {
       env
     }
@@ -133,7 +137,7 @@ describe("ports and paths in use", () => {
       expect(status).toBe(`1 ${inUse}`)
       const inTheWay = `1 error: ${file}: a file is where the data directory should be; choose another path`
       expect(sqlite).toBe(inTheWay)
-      expect(memory).toBe(inTheWay)
+      expect(memory).toStartWith("2 error: storage.data-dir (flag --storage.data-dir) would be ignored")
       expect(below).toStartWith("1 error: ")
       expect(below).toContain(`not a directory, mkdir '${join(file, "data")}'`)
       expect(Object.keys(directoryBytes(workplace.directory))).toEqual(["file"])
@@ -170,7 +174,7 @@ describe("a data directory that does not belong to this store", () => {
       cpSync(store.directory, copy, { recursive: true })
       const schedulerBefore = directoryBytes(mine.scheduler.directory)
       const [engine, cluster, role, apiVersion] = await Promise.all([
-        refusal(workplace, { "storage.data-dir": store.directory, "storage.engine": "memory" }),
+        refusal(workplace, { "storage.data-dir": store.directory, "storage.engine": "rocksdb" }),
         refusal(workplace, { "storage.data-dir": store.directory, "pd.endpoints": other.scheduler.address }),
         refusal(workplace, { "storage.data-dir": mine.scheduler.directory, "pd.endpoints": other.scheduler.address }),
         refusal(workplace, { "storage.data-dir": copy, "storage.api-version": "v1" })
@@ -178,8 +182,8 @@ describe("a data directory that does not belong to this store", () => {
       expect(apiVersion).toBe(
         "1 error: the data directory was written with API version DUAL and would be misread as V1: set the version back, or give the store an empty directory"
       )
-      expect(engine).toBe(
-        `1 error: ${store.directory}: the directory was written by engine "sqlite" and cannot be opened by "memory"; set the engine back or choose another directory`
+      expect(engine).toStartWith(
+        `1 error: ${store.directory}: the directory was written by engine "sqlite" and cannot be opened by "rocksdb"; set the engine back or choose another directory`
       )
       expect(cluster).toMatch(
         /^1 error: the data directory belongs to cluster \d+, the scheduler to \d+: point the store at its own scheduler\. If that one has lost its data, start it with an empty directory and --recovery\.cluster-id \d+$/

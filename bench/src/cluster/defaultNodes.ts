@@ -3,7 +3,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { freePort, spawnChild, until } from "../process/child.ts"
 import { openControl, settleTimeoutMs } from "./control.ts"
-import { type Engine, ownRoot, type ReefCluster, startReef, untilReplicated } from "./reefkv.ts"
+import { type Engine, keepsFiles, ownRoot, type ReefCluster, startReef, untilReplicated } from "./reefkv.ts"
 
 export type DefaultCluster = Pick<ReefCluster, "control" | "schedulerAddress" | "stop" | "stores">
 
@@ -28,13 +28,15 @@ const leaderOf = async (address: string): Promise<string | undefined> => {
 export const startDefaultNodes = async (options: DefaultNodesOptions): Promise<DefaultCluster> => {
   const { directory, engine, root = ownRoot } = options
   if (!existsSync(join(root, "packages/process/src/node"))) return startReef({ ...options, stores: nodes })
+  const hasFiles = await keepsFiles(engine)
   const peers: Array<string> = []
   while (peers.length < nodes) peers.push(`127.0.0.1:${await freePort()}`)
   const stores = await Promise.all(
     peers.map(async (host, i) => {
       const child = spawnChild(`node ${i + 1}`, [
         ...[process.execPath, join(root, "packages/reefkv/src/cli/reefkv.ts"), "node"],
-        ...["--data", join(directory, `node-${i + 1}`), "--host", host, "--peers", peers.join()],
+        ...(hasFiles ? ["--data", join(directory, `node-${i + 1}`)] : []),
+        ...["--host", host, "--peers", peers.join()],
         ...["--storage.engine", engine, ...(options.flags ?? [])]
       ])
       const said = await child.line(/listening on ([^,\s]+), status on (\S+)/)

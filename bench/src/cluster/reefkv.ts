@@ -1,6 +1,8 @@
 /** A scheduler and stores of ReefKV as real processes, started with the normal commands. */
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { loadEngine } from "@reefkv/process"
+import { Effect } from "effect"
 import { type Child, spawnChild, until } from "../process/child.ts"
 import { type Control, openControl, type Route, settleTimeoutMs } from "./control.ts"
 
@@ -59,14 +61,20 @@ export const untilReplicated = (control: Control, stores: number): Promise<true>
     return regions.length > 0 && regions.every(whole) ? true : undefined
   })
 
+/** A server refuses a data directory unless its engine keeps files. */
+export const keepsFiles = async (engine: Engine): Promise<boolean> =>
+  (await Effect.runPromise(loadEngine(engine))).durable
+
 /** Starts the cluster. It is ready when every store has a replica of every region and every region has a leader. */
 export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
   const { directory, engine } = options
+  const hasFiles = await keepsFiles(engine)
+  const dataIn = (name: string) => (hasFiles ? { "storage.data-dir": join(directory, name) } : {})
   const startScheduler = (address: string) =>
     start(options.root, "scheduler", "scheduler", {
       "server.addr": address,
       "storage.engine": engine,
-      "storage.data-dir": join(directory, "scheduler"),
+      ...dataIn("scheduler"),
       ...options.schedulerFlags
     })
   let scheduler = startScheduler("127.0.0.1:0")
@@ -81,7 +89,7 @@ export const startReef = async (options: ReefOptions): Promise<ReefCluster> => {
         "server.status-addr": "127.0.0.1:0",
         "pd.endpoints": schedulerAddress,
         "storage.engine": engine,
-        "storage.data-dir": join(directory, `store-${number}`),
+        ...dataIn(`store-${number}`),
         ...options.storeFlags
       },
       options.runtimeFlags

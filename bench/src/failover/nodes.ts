@@ -56,6 +56,8 @@ export const startNodes = async (
       ...[...machines[i]!.before, process.execPath, main, "node"],
       ...["--data", join(directory, `node-${i + 1}`), "--host", peers[i]!, "--peers", peers.join()],
       ...["--node.store-port", String(nodes[i]!.storePort)],
+      // Other machines are network namespaces. On loopback, `main` may be of a release that lacks the flag.
+      ...(machines === threeOnLoopback ? [] : ["--insecure"]),
       ...["--storage.engine", engine, "--storage.api-version", "v2"]
     ])
   const children = peers.map((_, i) => spawn(i))

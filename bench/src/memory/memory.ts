@@ -6,7 +6,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { settleTimeoutMs } from "../cluster/control.ts"
-import { type Engine, ownRoot, startReef } from "../cluster/reefkv.ts"
+import { type Engine, keepsFiles, ownRoot, startReef } from "../cluster/reefkv.ts"
 import { reefTarget } from "../cluster/reefTarget.ts"
 import { versionsOf } from "../cluster/systems.ts"
 import type { Target } from "../cluster/Target.ts"
@@ -130,7 +130,7 @@ const measurePlayground = async ({ engine }: MemoryOptions, root: string | undef
   const data = join(directory, "playground")
   const child = spawnChild("playground", [
     ...[process.execPath, main, "--quiet", "--port", "0"],
-    ...["--engine", engine, "--data", data]
+    ...["--engine", engine, ...((await keepsFiles(engine)) ? ["--data", data] : [])]
   ])
   try {
     await child.line(/Ctrl-C stops it/)

@@ -1,5 +1,5 @@
 /** The TLS configuration keys of stores and schedulers. The names are the same as in TiKV and PD. */
-import { durationMs, list, text } from "./key.ts"
+import { durationMs, flag, list, text } from "./key.ts"
 
 export const securityKeys = {
   caPath: text(
@@ -26,5 +26,12 @@ export const securityKeys = {
   tokenKeyPath: text(
     "",
     "A PEM file with the public keys that verify tokens. If it is set, clients can connect with a token instead of a certificate. The file is read again when it changes, and an empty file revokes all tokens."
-  )
+  ),
+  insecure: {
+    ...flag(
+      false,
+      "Allows addresses other than loopback without security.ca-path. Every machine that can reach them can then read and change all data. Certificates that are set still apply. The short flag is --insecure."
+    ),
+    isSwitch: true as const
+  }
 }

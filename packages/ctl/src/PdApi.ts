@@ -3,7 +3,7 @@
  * validated against schemas, so that an unexpected format gives a clear error. Error messages from the server are shown
  * unchanged.
  */
-import { connectionProblem, Security } from "@reefkv/grpc"
+import { connectionProblem, Security, tokenFlagNeedsTls } from "@reefkv/grpc"
 import type { ApiVersion } from "@reefkv/wire"
 import { hasTiflashLabel, isUnknownPath } from "@reefkv/wire/internal"
 import { Effect, Inspectable, Option, Predicate, Schema } from "effect"
@@ -57,7 +57,8 @@ export const addressesIn = (endpoints: string): ReadonlyArray<string> =>
 export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: string = schedulerHint) {
   const http = yield* HttpClient.HttpClient
   const addresses = addressesIn(endpoints)
-  const usesTls = (yield* Security).tls !== undefined
+  const { tls, token } = yield* Security
+  const usesTls = tls !== undefined
   const scheme = usesTls ? "https" : "http"
   const unanswered = (why: string) => new CtlError({ message: why, reason: "unavailable" })
 
@@ -83,6 +84,9 @@ export const makePdApi = Effect.fnUntraced(function* (endpoints: string, hint: s
   const execute = Effect.fnUntraced(function* (send: Send) {
     if (addresses.length === 0) {
       return yield* new CtlError({ message: `--pd: expected host:port, got ${JSON.stringify(endpoints)}` })
+    }
+    if (token !== undefined && (!usesTls || addresses.some((address) => address.startsWith("http://")))) {
+      return yield* new CtlError({ message: tokenFlagNeedsTls })
     }
     const noAnswer = (asked: ReadonlyArray<string>) => (problem: CtlError | undefined) =>
       problem ?? unanswered(`no answer from ${asked.join(" or ")}: ${hint}`)

@@ -15,16 +15,17 @@ import { startNodeWith } from "./node/startNode.ts"
 import { CommonFlags } from "./runtime/helpText.ts"
 import { keepMemoryTarget } from "./runtime/memoryTarget.ts"
 import { layerProcessLog } from "./runtime/processLog.ts"
-import { tellReach } from "./security/security.ts"
-import { engineText } from "./servers/engines.ts"
+import { checkReach, tellReach } from "./security/reach.ts"
+import { engineText, refuseUnusedDirectory } from "./servers/engines.ts"
 import { memberProcess, SchedulerServer, type SchedulerValues, schedulerProcess } from "./servers/schedulerProcess.ts"
 import { StoreServer, type StoreValues, storeProcess } from "./servers/storeProcess.ts"
 import { explainingVanished, type Watch } from "./servers/vanishedDirectory.ts"
+import { parseAddress } from "./settings/address.ts"
 import { configCommand } from "./settings/command.ts"
 
 type Env = Readonly<Record<string, string | undefined>>
 
-const memoryAlias = { "storage.memory": "memory" }
+const commonAliases = { "security.insecure": "insecure", "storage.memory": "memory" }
 
 const layerLogWithEngine = (
   subject: string,
@@ -38,7 +39,7 @@ const layerLogWithEngine = (
   )
 
 const commonFlags = (...names: ReadonlyArray<string>) =>
-  Command.annotate(CommonFlags, ["config", "engine", ...names, "log.level"])
+  Command.annotate(CommonFlags, ["config", "engine", ...names, "security.insecure", "log.level"])
 
 const logAdjustments = (adjustments: ReadonlyArray<Adjustment>) =>
   Effect.forEach(adjustments, ({ isWarning, text }) => (isWarning ? Effect.logWarning(text) : Effect.logInfo(text)))
@@ -64,9 +65,23 @@ export const storeCommand = (env: Env) =>
     "Run a store of a cluster",
     storeKeys,
     env,
-    (values, adjustments) => {
-      const reach = Effect.suspend(() => tellReach(values.security, [values.server.addr, values.server.statusAddr]))
-      return logAdjustments(adjustments).pipe(
+    (values, adjustments, written) => {
+      const { addr, advertiseAddr, statusAddr } = values.server
+      const addresses = statusAddr === "" ? [addr] : [addr, statusAddr]
+      const servers = [advertiseAddr || addr, ...values.pd.endpoints]
+      const reach = tellReach(values.security, addresses)
+      return parseAddress("server.addr", addr).pipe(
+        Effect.andThen(statusAddr === "" ? Effect.void : parseAddress("server.status-addr", statusAddr)),
+        Effect.andThen(
+          refuseUnusedDirectory(
+            values.storage.engine,
+            written,
+            "storage.data-dir",
+            storeKeys.storage.dataDir.defaultText
+          )
+        ),
+        Effect.andThen(checkReach(values.security, { addresses, servers, folders: [values.storage.dataDir] })),
+        Effect.andThen(logAdjustments(adjustments)),
         Effect.andThen(
           explainingVanished(values.storage.dataDir, (watch) =>
             Effect.provide(serveStore(values, Effect.andThen(watch, reach)), storeProcess(values))
@@ -75,7 +90,7 @@ export const storeCommand = (env: Env) =>
         Effect.provide(layerLogWithEngine("store", values, values.storage.dataDir))
       )
     },
-    memoryAlias
+    commonAliases
   ).pipe(commonFlags("storage.data-dir", "server.addr", "server.status-addr", "pd.endpoints"))
 
 /**
@@ -126,8 +141,18 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
     "Run the scheduler of a cluster",
     schedulerKeys,
     env,
-    (values, adjustments) =>
+    (values, adjustments, written) =>
       Effect.gen(function* () {
+        const { addr, advertiseAddr, initialCluster } = values.server
+        const servers = [advertiseAddr || addr, ...initialCluster]
+        yield* parseAddress("server.addr", addr)
+        yield* refuseUnusedDirectory(
+          values.storage.engine,
+          written,
+          "storage.data-dir",
+          schedulerKeys.storage.dataDir.defaultText
+        )
+        yield* checkReach(values.security, { addresses: [addr], servers, folders: [values.storage.dataDir] })
         yield* logAdjustments(adjustments)
         return yield* explainingVanished(values.storage.dataDir, (watch) =>
           Effect.gen(function* () {
@@ -140,7 +165,7 @@ export const schedulerCommand = (env: Env, dashboardFiles?: DashboardOptions["fi
         Effect.provideService(Memory, planOfMemory(values.storage.memory)),
         Effect.provide(layerProcessLog(values.log))
       ),
-    memoryAlias
+    commonAliases
   ).pipe(commonFlags("storage.data-dir", "server.addr", "schedule.max-replicas"))
 }
 
@@ -151,10 +176,16 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
     "Run one node of a cluster: a store and a scheduler. Each machine runs this command",
     nodeKeys,
     env,
-    (values, adjustments) =>
+    (values, adjustments, written) =>
       explainingVanished(
         values.node.dataDir,
         Effect.fnUntraced(function* (watch: Watch) {
+          yield* refuseUnusedDirectory(
+            values.storage.engine,
+            written,
+            "node.data-dir",
+            nodeKeys.node.dataDir.defaultText
+          )
           yield* logAdjustments(adjustments)
           const { address, clusterId, failed, listenAddress, store } = yield* startNodeWith(
             values,
@@ -173,7 +204,7 @@ export const nodeCommand = (env: Env, dashboardFiles?: DashboardOptions["files"]
         ["scheduler", "store"]
       ).pipe(Effect.provide(layerLogWithEngine("node", values, values.node.dataDir))),
     {
-      ...memoryAlias,
+      ...commonAliases,
       "node.data-dir": "data",
       "node.host": "host",
       "node.listen": "listen",

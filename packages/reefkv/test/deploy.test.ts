@@ -27,6 +27,21 @@ test.each(filesLike(/^compose.*\.yaml$/))("`run ctl` with %s builds a missing im
 
 test.each(filesLike(/\.service$/))("%s stops at invalid settings, and can read a renewed key", (name) => {
   expect(read(name)).toMatch(/^RestartPreventExitStatus=2\b/m)
-  expect(read(name)).toMatch(/^#SupplementaryGroups=reefkv-tls$/m)
+  expect(read(name)).toMatch(/^SupplementaryGroups=reefkv-tls$/m)
   expect(read(name)).not.toMatch(/^#?LoadCredential/m)
+})
+
+test.each(filesLike(/\.service$/))("%s starts with certificates", (name) => {
+  expect(read(name).match(/(?<=^Environment=REEFKV_SECURITY_)\w+/gm)).toEqual(["CA_PATH", "CERT_PATH", "KEY_PATH"])
+})
+
+// The system tests replace the addresses with loopback, where a missing flag would not show.
+test.each(filesLike(/^compose.*\.yaml$/))("each server of %s may start without certificates", (name) => {
+  const commands = Object.values(Bun.YAML.parse(read(name)).services).flatMap(({ command }) => command ?? [])
+  expect(commands.length).toBeGreaterThan(2)
+  for (const command of commands) expect(command.split(/\s+/)).toContain("--insecure")
+})
+
+test("the image's command may start without certificates", () => {
+  expect(JSON.parse(/^CMD (.*)$/m.exec(read("Dockerfile"))[1])).toContain("--insecure")
 })

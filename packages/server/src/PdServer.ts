@@ -69,7 +69,7 @@ export interface PdHandlers {
 }
 
 /** The host names under which browsers may use the port, besides those of the machine. */
-export const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => [
+const hostNamesOf = (options: PdServerOptions): ReadonlyArray<string> => [
   options.host,
   ...(options.dashboard?.publicNames ?? []),
   parseAddress(options.advertiseAddress ?? "")?.host ?? ""
@@ -124,7 +124,6 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   const dashboard = yield* makeDashboard({
     scheduler,
     events,
-    hostNames: () => hostNamesOf(options),
     endpoint,
     dashboard: options.dashboard ?? {}
   })

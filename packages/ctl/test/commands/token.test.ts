@@ -35,6 +35,6 @@ test.each(["15m", "999999d", "90s", "1h30m"])("--expires %s is accepted", async 
 test("a token with a character that no header can have is refused, and the error has nothing else of it", async () => {
   expect(await runAt("127.0.0.1:1", "--token", "s€cret", "status")).toBe(`CtlError: --token: ${problem}`)
   for (const token of ["s€cret", () => "s€cret"]) {
-    await expect(connect("127.0.0.1:1", { token })).rejects.toThrow(`there is no token: ${problem}`)
+    await expect(connect("127.0.0.1:1", { tls: {}, token })).rejects.toThrow(`there is no token: ${problem}`)
   }
 })

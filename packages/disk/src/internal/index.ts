@@ -21,7 +21,8 @@ export {
   inheritOwner,
   inheritRights,
   openNoFollow,
-  refuseForeignLinks
+  refuseForeignLinks,
+  withoutOthers
 } from "../ownership.ts"
 export { isShortage } from "../shortage.ts"
 export { startThread } from "../startThread.ts"

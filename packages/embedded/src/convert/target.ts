@@ -21,6 +21,7 @@ import {
   makeDirectory,
   syncDirectory,
   syncFile,
+  withoutOthers,
   writeWholeFile
 } from "@reefkv/disk/internal"
 import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine/internal"
@@ -58,7 +59,7 @@ export const createTarget = (source: string, target: string): void => {
   for (const folder of folders) keepOwner(folder, stats)
   // A mount point can belong to another user, and then only root may change its mode.
   const user = process.geteuid?.() ?? 0
-  if (user === 0 || statSync(target).uid === user) chmodSync(target, (stats.mode & 0o2777) | 0o700)
+  if (user === 0 || statSync(target).uid === user) chmodSync(target, withoutOthers(stats.mode & 0o2777) | 0o700)
 }
 
 /**

@@ -20,6 +20,12 @@ export interface TokenSource {
 export const tokenHeader = "authorization"
 export const headerOfToken = (token: string): string => `Bearer ${token}`
 
+/** No server takes a token without TLS, and other machines on the network could read it. So clients refuse to send it. */
+export const tokenOptionNeedsTls =
+  "token needs the option tls, because it would be sent unencrypted. Give tls: { ca }, or leave token out for a cluster without TLS"
+export const tokenFlagNeedsTls =
+  "--token or REEFKV_TOKEN needs TLS, because the token would be sent unencrypted. Give --ca and no http:// address, or leave the token out for a cluster without TLS"
+
 /**
  * The timeout of the token function. Renewals run one at a time, so a function that never returns would block all later
  * renewals.

@@ -32,7 +32,7 @@ const exchange = Effect.fnUntraced(function* (
   const isSecure = tls !== undefined || address.startsWith("https://")
   const url = `${isSecure ? "https" : "http"}://${address.replace(/^https?:\/\/|\/+$/g, "")}${path}`
   const { ca, cert, key } = tls?.current() ?? {}
-  const headers = token === undefined ? {} : { [tokenHeader]: headerOfToken(token.current()) }
+  const headers = token === undefined || !isSecure ? {} : { [tokenHeader]: headerOfToken(token.current()) }
   const { status, text } = yield* Effect.callback<{ status: number; text: string }, KvError>((resume, signal) => {
     const fail = (error: Error) => resume(Effect.fail(unavailable(`${address} does not answer: ${error.message}`)))
     // Without an agent, no proxy is used and no idle connection keeps the process alive.

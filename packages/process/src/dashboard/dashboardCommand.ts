@@ -12,9 +12,10 @@ import { Console, Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { changeQueue } from "../queues/changeQueue.ts"
 import { noteToolWrite } from "../runtime/noteToolWrite.ts"
+import { refuseVariables, securityVariables } from "../settings/variables.ts"
 import { collectionsOver } from "./collections.ts"
 
-const writeKeyBytes = 16
+const keyBytes = 16
 
 const input = {
   directory: Argument.String("directory").pipe(
@@ -50,6 +51,10 @@ export const dashboardCommand = (files: DashboardOptions["files"]) =>
     "dashboard",
     input,
     Effect.fnUntraced(function* ({ directory, port }) {
+      yield* refuseVariables(
+        securityVariables,
+        "`reefkv dashboard` has no TLS. It listens on 127.0.0.1, and needs the key that it prints"
+      )
       const clients = clientsOf(resolve(directory))
       yield* Effect.scoped(clients)
       const collections = {
@@ -60,11 +65,10 @@ export const dashboardCommand = (files: DashboardOptions["files"]) =>
           return yield* changeQueue(target, change)
         }, Effect.scoped)
       }
-      const writeKey = randomBytes(writeKeyBytes).toString("hex")
-      const url = yield* serveDirectoryDashboard({ port, files, collections, writeKey })
+      const key = randomBytes(keyBytes).toString("hex")
+      const url = yield* serveDirectoryDashboard({ port, files, collections, key })
       yield* Console.log(`The collections of ${terminalLine(directory)} are at ${url}`)
-      yield* Console.log("Every user of this machine can read them there. Ctrl-C stops the dashboard.")
-      yield* Console.log(`To change queues and their messages, open ${url}?key=${writeKey}`)
+      yield* Console.log("Keep the key in that address secret. Ctrl-C stops the dashboard.")
       return yield* Effect.never
     }, Effect.scoped)
   ).pipe(Command.withDescription("Show the collections of an embedded database in a browser"))

@@ -69,6 +69,8 @@ export const readSharedConfig = Effect.fnUntraced(function* (options: SharedConf
       (name === "security.cert-end-warning" && text === storeKeys.security.certEndWarningMs.defaultText)
     )
       continue
+    // The command reads this key from `values`, and applies it to all of its listeners.
+    if (name === "security.insecure") continue
     const reason = reasons[name] ?? (name.startsWith("security.") ? options.aboutTls : undefined)
     if (isInFile && reason !== undefined) problems.push(`${name} (${path}) cannot be used here: ${reason}`)
     // Add the unit to a size without a unit, so that each store does not repeat the warning about it.

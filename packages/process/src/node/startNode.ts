@@ -18,6 +18,7 @@ import { Context, Effect, FileSystem, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { backupArchive } from "../backup/backupArchive.ts"
 import { inheritReports } from "../backup/inheritReports.ts"
+import { checkReach } from "../security/reach.ts"
 import type { memberProcess } from "../servers/schedulerProcess.ts"
 import { StoreServer, storeProcess } from "../servers/storeProcess.ts"
 import type { StartError } from "../settings/command.ts"
@@ -130,13 +131,18 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const directory = expandHome(values.node.dataDir)
   const entries = yield* entriesOf(directory)
   // Validate the settings before the scheduler writes anything.
+  const addresses = yield* nodeParts(values, [])
+  yield* checkReach(values.security, {
+    addresses: [addresses.member.server.addr],
+    servers: [addresses.address, ...addresses.member.server.initialCluster],
+    folders: [addresses.store.storage.dataDir, addresses.member.storage.dataDir]
+  })
   yield* obeyRules("raftstore", values.raftstore, validateStoreConfig)
   yield* backupArchive(values.backup, directory)
   yield* checkStores(values, entries)
   if (values.node.stores > 1 && runStore === inNoProcess) {
     return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })
   }
-  const addresses = yield* nodeParts(values, [])
   const probes = yield* openProbes(addresses.probe)
   yield* awaitOwnName(addresses)
   // Allow other files in a directory that already belongs to this database, because an application may keep its own

@@ -27,6 +27,3 @@ export const parseAddress = (name: string, text: string): Effect.Effect<HostPort
 /** Formats `host:port`, and puts an IPv6 host in brackets unless it already has them. */
 export const addressOf = (host: string, port: number): string =>
   isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`
-
-/** True if only this machine can connect to `host:port`. */
-export const isLoopback = (address: string): boolean => /^(localhost|127(\.\d{1,3}){3}|\[::1\]):/.test(address)

@@ -23,6 +23,9 @@ import { textFlag } from "./textFlag.ts"
 /** An error that the administrator can fix. It is printed without a stack trace. */
 export class StartError extends Schema.TaggedError<StartError>()("StartError", { message: Schema.String }) {}
 
+/** The text and the source of each key that is set, by the key's name. */
+export type WrittenKeys = Effect.Success<ReturnType<typeof decodeAndAdjust>>["written"]
+
 /** Short names of flags, by the names of their keys. */
 type Aliases = Readonly<Record<string, string>>
 
@@ -61,7 +64,7 @@ export const configCommand = <T extends Table, E, R>(
   description: string,
   table: T,
   env: Readonly<Record<string, string | undefined>>,
-  run: (values: Values<T>, adjustments: ReadonlyArray<Adjustment>) => Effect.Effect<void, E, R>,
+  run: (values: Values<T>, adjustments: ReadonlyArray<Adjustment>, written: WrittenKeys) => Effect.Effect<void, E, R>,
   aliases: Aliases = {}
 ) =>
   Command.make(
@@ -88,8 +91,8 @@ export const configCommand = <T extends Table, E, R>(
         flags[engineKey] = engine
       }
       const toml = Option.isSome(config) ? { path: config.value, text: yield* readToml(config.value) } : undefined
-      const { adjustments, values } = yield* decodeAndAdjust(table, { toml, env, flags })
-      yield* run(values, adjustments)
+      const { adjustments, values, written } = yield* decodeAndAdjust(table, { toml, env, flags })
+      yield* run(values, adjustments, written)
     })
   ).pipe(Command.withDescription(description))
 

@@ -174,7 +174,7 @@ const startMember = async (
   let settings: Flags = {
     "server.addr": addr,
     ...(app === "store" ? { "server.status-addr": statusAddr } : {}),
-    "storage.data-dir": directory,
+    ...(flags["storage.engine"] === "memory" ? {} : { "storage.data-dir": directory }),
     ...flags
   }
   let life = workplace.start(app, flagArgs(settings), { name })

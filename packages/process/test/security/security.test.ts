@@ -10,7 +10,7 @@ import { signToken } from "@reefkv/grpc/tokens"
 import { Context, Effect, Layer } from "effect"
 import { hidingSecretsOf } from "../../src/runtime/hideSecrets.ts"
 import { readRightsFile } from "../../src/security/rightsFile.ts"
-import { describeReach, securityLayer } from "../../src/security/security.ts"
+import { securityLayer } from "../../src/security/security.ts"
 
 const valuesOf = async (flags: Readonly<Record<string, string>>) =>
   (await Effect.runPromise(decodeConfig(storeKeys, { flags }))).security
@@ -164,26 +164,7 @@ describe("the files with rights of clients", () => {
   })
 })
 
-describe("the addresses of a process", () => {
-  const reach = async (host: string, flags: Readonly<Record<string, string>> = {}) =>
-    describeReach(await valuesOf(flags), ["", "127.0.0.1:1", `${host}:2`])
-  const cert = { "security.cert-path": "a", "security.key-path": "b" }
-
-  test("are those of this machine by default", async () => {
-    const defaults = await Effect.runPromise(decodeConfig(storeKeys, {}))
-    expect([defaults.server.addr, defaults.server.statusAddr]).toEqual(["127.0.0.1:20160", "127.0.0.1:20180"])
-    expect(await reach("[::1]")).toEqual({
-      isWarning: false,
-      text: "only this machine can connect; server.addr changes that"
-    })
-  })
-
-  test("a wider one without TLS, or without a CA, is a warning", async () => {
-    expect(await reach("0.0.0.0")).toEqual({
-      isWarning: true,
-      text: "other machines can connect to 0.0.0.0:2, and read and change all data: set security.ca-path, cert-path and key-path"
-    })
-    expect(await reach("0.0.0.0", cert)).toMatchObject({ isWarning: true })
-    expect(await reach("0.0.0.0", { ...cert, "security.ca-path": "c" })).toMatchObject({ isWarning: false })
-  })
+test("a process listens on loopback by default", async () => {
+  const { security, server } = await Effect.runPromise(decodeConfig(storeKeys, {}))
+  expect([server.addr, server.statusAddr, security.insecure]).toEqual(["127.0.0.1:20160", "127.0.0.1:20180", false])
 })

@@ -8,10 +8,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { txnFirstLabel } from "@reefkv/ctl"
 import {
-  addressOf,
   type EventLine,
   expandHome,
-  isLoopback,
   loadEngine,
   Shell,
   StartError,
@@ -20,8 +18,18 @@ import {
   storeDirectory,
   storeEventLine
 } from "@reefkv/process"
-import { engineFlag, readSharedConfig, sharedConfigFlag, textFlag } from "@reefkv/process/internal"
+import {
+  ConfigProblems,
+  engineFlag,
+  insecureFlag,
+  readSharedConfig,
+  refuseVariables,
+  settingVariables,
+  sharedConfigFlag,
+  textFlag
+} from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
+import { unprotectedAddress, unprotectedText } from "@reefkv/wire/internal"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
@@ -30,8 +38,6 @@ import { runWithCluster } from "./runWithCluster.ts"
 const storesMax = 16
 const usualPort = 2379
 const levels = ["debug", "info", "warning", "error"] as const
-const settingVariables =
-  /^REEFKV_(?!BACKUP_(KEY|OLD_KEYS)$)(BACKUP|LOG|NODE|RAFTSTORE|SCHEDULE|SECURITY|SERVER|STORAGE|TRACING)_/
 
 const flags = {
   command: Argument.String("command").pipe(
@@ -53,9 +59,10 @@ const flags = {
     Flag.withDefault(0)
   ),
   host: textFlag("host").pipe(
-    Flag.withDescription("The address to listen on. In a container, use 0.0.0.0"),
+    Flag.withDescription("The address to listen on. In a container, use 0.0.0.0 with --insecure"),
     Flag.withDefault("127.0.0.1")
   ),
+  insecure: insecureFlag("Allow a --host other than loopback"),
   advertise: textFlag("advertise").pipe(
     Flag.withDescription("The host name under which clients reach this machine, if it is not --host"),
     Flag.optional
@@ -147,11 +154,10 @@ export const start = Command.make("start", flags, (input) =>
           message: `${data.value} has the data of ${found} stores: give --stores ${found}`
         })
       }
-      for (const name of Object.keys(process.env).filter((one) => settingVariables.test(one))) {
-        yield* Console.error(
-          `warning: ${terminalLine(name)} is not used: reefkv start reads only its flags and --config, unlike reefkv node`
-        )
-      }
+      yield* refuseVariables(
+        settingVariables,
+        "unlike `reefkv node`, `reefkv start` has no TLS, and reads its settings from its flags and --config"
+      )
       const { settings, values } = yield* readSharedConfig({
         path: input.config,
         flags: {
@@ -161,6 +167,12 @@ export const start = Command.make("start", flags, (input) =>
         aboutTls: "`reefkv start` has no TLS, unlike `reefkv node`",
         isOneProcess: true
       })
+      const insecure = input.insecure || values.security.insecure
+      if (unprotectedAddress({ addresses: [host], credential: undefined, insecure }) !== undefined) {
+        const advice =
+          "`reefkv start` has no TLS. Add --insecure on a network that you trust, or run `reefkv node` with certificates"
+        return yield* new ConfigProblems({ problems: [`${unprotectedText(host)}. ${advice}`] })
+      }
       const engine = settings["storage.engine"] ?? (Option.isSome(data) ? "sqlite" : "memory")
       const { durable, kind } = yield* loadEngine(engine)
       if (!durable && Option.isSome(data)) {
@@ -201,11 +213,6 @@ export const start = Command.make("start", flags, (input) =>
         onSchedulerEvent: (event) => print(schedulerEventLine(event))
       })
       yield* startRest
-      if (!isLoopback(addressOf(host, port))) {
-        yield* Console.error(
-          `warning: other machines can connect to ${host}, and read and change all data; \`reefkv scheduler\` and \`reefkv store\` have TLS`
-        )
-      }
       if (command.length > 0) return yield* runWithCluster(command, schedulerAddress)
       const options = values.storage.apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
       yield* Console.log(

@@ -26,7 +26,12 @@ export const replicasWaitMs = 60_000
  */
 const claimAttemptsMax = 3
 
-export const flagsText = ({ flags }: NodeStart): string => JSON.stringify(Object.entries(flags).sort())
+/**
+ * The flags that all users of a node must agree on. `security.insecure` only permits the start, and is left out so that
+ * a process of 0.13, which lacks that flag, can share the node.
+ */
+export const flagsText = ({ flags: { "security.insecure": _, ...flags } }: NodeStart): string =>
+  JSON.stringify(Object.entries(flags).sort())
 
 export class SharedNode {
   readonly listeners = new Set<{ readonly onEvent: OnEvent }>()

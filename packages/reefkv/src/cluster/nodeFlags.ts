@@ -3,6 +3,7 @@ import { resolve } from "node:path"
 import { checkOptions, wrongPemText } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
+import { unprotectedAddress, unprotectedText } from "@reefkv/wire/internal"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeFlags } from "./messages.ts"
@@ -10,13 +11,6 @@ import type { NodeFlags } from "./messages.ts"
 const where = "open: cluster"
 const invalid = (problem: string) => errorIn(where, problem)
 const isText = (value: unknown): value is string => typeof value === "string" && value.trim() !== ""
-
-/**
- * Whether a host is certainly a loopback address. Names other than `localhost` do not count, because they may resolve
- * to any address.
- */
-const isLoopback = (host: string): boolean =>
-  /^((localhost|127(\.(25[0-5]|(2[0-4]|1\d|[1-9])?\d)){3}|\[::1\])(:\d+)?|::1)$/.test(host)
 
 const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
   const given: ReadonlyArray<unknown> = Array.isArray(peers) ? peers : [peers]
@@ -33,10 +27,10 @@ const peersOf = ({ peers }: ClusterOptions): ReadonlyArray<string> => {
 const tlsFlags = ({ insecure = false, tls }: ClusterOptions, hosts: ReadonlyArray<string>): NodeFlags => {
   if (typeof insecure !== "boolean") throw invalid(`insecure must be true or false, got ${shown(insecure)}`)
   if (tls === undefined) {
-    const open = insecure ? undefined : hosts.find((host) => !isLoopback(host))
-    if (open === undefined) return {}
+    const open = unprotectedAddress({ addresses: hosts, credential: undefined, insecure })
+    if (open === undefined) return insecure ? { "security.insecure": "true" } : {}
     throw invalid(
-      `${open} is not a loopback address, so other machines could read and change all data. Give the option tls (\`reefkv ctl certs\` makes its files), or insecure: true on a network that you trust`
+      `${unprotectedText(open)}. Give the option tls (\`reefkv ctl certs\` makes its files), or insecure: true on a network that you trust`
     )
   }
   const names = ["ca", "cert", "key"] as const
@@ -58,6 +52,7 @@ const settingFlags = ({ settings = {} }: ClusterOptions): NodeFlags => {
   checkOptions(`${where}.settings`, settings, Object.keys(settings ?? {}))
   for (const [name, value] of Object.entries(settings)) {
     if (ownKeys.test(name)) throw invalid(`settings: ${name} comes from the directory, host, peers or tls`)
+    if (name === "security.insecure") throw invalid(`settings: ${name} comes from insecure`)
     if (/^node\.(listen|probe-addr)$/.test(name)) throw invalid(`settings: ${name} comes from listen or probeAddr`)
     if (!["string", "number", "boolean"].includes(typeof value)) {
       throw invalid(`settings: ${name} must be a string, a number or a boolean, got ${shown(value)}`)

@@ -1,7 +1,7 @@
 /** `ctl` and `dashboard` on the directory of a program that is running. */
 
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { existsSync, mkdtempSync, rmSync } from "node:fs"
+import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { indexOf, tuplesWith } from "@reefkv/format"
@@ -150,10 +150,11 @@ test("a backup by ctl is restored into a directory and into a cluster, whose das
   await cluster.stop()
 })
 
-test("the dashboard of a directory has the rows in pages, for its own origin only", async () => {
+test("the dashboard of a directory has the rows in pages, only with its key and for its own origin", async () => {
   const dashboard = start("dashboard", directory)
-  const [url] = await dashboard.waitForLine(/http:\S+/)
-  const get = (path, headers = {}) => fetch(new URL(path, url), { headers })
+  const [url, key] = await dashboard.waitForLine(/http:\S+\?key=(\w+)/)
+  const authorization = `Bearer ${key}`
+  const get = (path, headers = { authorization }) => fetch(new URL(path, url), { headers })
   const first = await (await get("api/rows?collection=orders")).json()
   expect([first.columns, first.rows.length, first.rows[1]]).toMatchObject([
     ["state", "at", "cents"],
@@ -163,14 +164,16 @@ test("the dashboard of a directory has the rows in pages, for its own origin onl
   const second = await (await get(`api/rows?collection=orders&after=${first.next}`)).json()
   expect([second.rows.length, second.next]).toEqual([11, undefined])
   expect((await get("api/rows?collection=orders&after=00")).status).toBe(400)
+  const refused = [
+    {},
+    { authorization: "Bearer 00" },
+    { authorization, origin: "http://other.test" },
+    { authorization, host: "other.test", origin: "http://other.test" }
+  ]
   for (const path of ["collections", "row?collection=orders&id=bob,7", "messages?queue=q", "message?queue=q&id=1-1"]) {
-    expect((await get(`api/${path}`, { origin: "http://other.test" })).status).toBe(403)
+    for (const headers of refused) expect((await get(`api/${path}`, headers)).status).toBe(403)
   }
-  const [, key] = await dashboard.waitForLine(/\?key=(\w+)/)
-  const authorization = `Bearer ${key}`
-  for (const headers of [{}, { authorization: "Bearer 00" }, { authorization, origin: "http://other.test" }]) {
-    expect(await postPause(url, headers)).toBe(403)
-  }
+  for (const headers of refused) expect(await postPause(url, headers)).toBe(403)
   // This directory has no such queue.
   expect(await postPause(url, { authorization })).toBe(400)
   expect((await dashboard.stop()).code).toBe(0)
@@ -186,4 +189,18 @@ test("ctl --json collections marks a count that is only a lower bound", async ()
     { name: "few", rows: 3, isPartial: false },
     { name: "many", rows: 10_000, isPartial: true }
   ])
+})
+
+test("files of export and get are private, and an export that replaces a file keeps a group that shares it", async () => {
+  const [made, replaced, value] = ["made.jsonl", "replaced.jsonl", "value"].map((name) => join(root, name))
+  writeFileSync(replaced, "")
+  chmodSync(replaced, 0o644)
+  const shared = join(root, "shared.jsonl")
+  writeFileSync(shared, "")
+  chmodSync(shared, 0o640)
+  await db.raw.put("raw", "1")
+  for (const file of [made, replaced, shared]) await ctl("--data", directory, "export", "--collection", "orders", file)
+  await ctl("--data", directory, "get", "raw", "--file", value)
+  const modes = [made, replaced, shared, value].map((file) => (statSync(file).mode & 0o777).toString(8))
+  expect(modes).toEqual(["600", "600", "640", "600"])
 })

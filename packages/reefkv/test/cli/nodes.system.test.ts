@@ -7,7 +7,8 @@ import { connect } from "../../src/index.ts"
 
 const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
 const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/operate.md"), "utf8")
-const command = /^reefkv (node .*)$/m.exec(guide)[1]
+// The first line of the command has all flags but the certificates, which loopback addresses do not need.
+const command = /^reefkv (node .*) \\$/m.exec(guide)[1]
 // The ports are fixed, so each run of the tests has its own addresses.
 const network = `127.${100 + (process.pid % 100)}.${(process.pid >> 7) % 250}.`
 const machines = [1, 2, 3]

@@ -7,7 +7,8 @@ import { connect } from "../../src/index.ts"
 
 const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
 const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/operate.md"), "utf8")
-const commandOf = (name) => new RegExp(`^reefkv (${name} .*)$`, "m").exec(guide)[1]
+// The first line of a command has all flags but the certificates, which loopback addresses do not need.
+const commandOf = (name) => new RegExp(`^reefkv (${name} .*?)( \\\\)?$`, "m").exec(guide)[1]
 // The ports are fixed, so each run of the tests has its own addresses.
 const network = `127.${50 + (process.pid % 50)}.${(process.pid >> 6) % 250}.`
 const addressOf = (machine) => `${network}${machine}:2379`

@@ -64,9 +64,3 @@ test.skipIf(!hasIpv6)(
   },
   120_000
 )
-
-test("start warns if other machines can connect, because its cluster has no TLS", async () => {
-  const { code, errors } = await startAt("--host", "0.0.0.0")
-  expect(errors).toContain("other machines can connect to 0.0.0.0, and read and change all data")
-  expect(code).toBe(0)
-}, 120_000)

@@ -21,6 +21,9 @@ const readerOf = (name: string): Reader => {
   return guide
 }
 
+const asAdmin =
+  "export REEFKV_CA=/etc/reefkv/ca.pem REEFKV_CERT=/etc/reefkv/admin.pem REEFKV_KEY=/etc/reefkv/admin-key.pem"
+
 const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 0.5; done"
 
 /** The guide has the ids 4 and 5 for the stores on the dead machines. */
@@ -35,8 +38,10 @@ const withIds = async (guide: Reader, ...dead: ReadonlyArray<number>) => {
 
 /** Returns the command of the first node. */
 const startMachines = async (guide: Reader) => {
-  const node = guide.blocks("Start three machines")[1]?.text ?? ""
+  const [, certs = "", node = ""] = guide.blocks("Start three machines").map(({ text }) => text)
+  await guide.runCommands(certs)
   await guide.runCommands(node)
+  await guide.runCommands(asAdmin)
   await guide.runCommands(awaitWell)
   return node
 }
@@ -51,6 +56,7 @@ afterEach(() => {
   if (process.env["GUIDE_HOUSE"] === undefined) throw new Error("house.sh must start this test")
   const disks = readdirSync("/var/lib").filter((name) => name.startsWith("reefkv"))
   for (const disk of disks) rmSync(`/var/lib/${disk}`, { recursive: true })
+  rmSync("/etc/reefkv", { recursive: true, force: true })
 })
 
 test(
@@ -72,7 +78,8 @@ test(
     await guide.read("Make a backup")
 
     await using other = new Reader("operate.md")
-    await other.runCommands("reefkv node --data /var/lib/reefkv-9 --host 10.0.0.9")
+    await other.runCommands(`${asAdmin}\nreefkv ctl certs /etc/reefkv --hosts 10.0.0.4,10.0.0.9`)
+    await other.runCommands(onMachine(9)(node).replace(/--peers \S+/, ""))
     await guide.read("Restore a backup")
     await guide.read("Export and import")
     expect(await other.runCommands("reefkv ctl --pd 10.0.0.9:2379 get greeting")).toBe("hello\n")
@@ -122,7 +129,10 @@ test(
 test(
   "separate processes",
   async () => {
-    await using guide = readerOf("schedulers.md")
+    await using guide = readerOf("security.md")
+    const [certs = "", start = ""] = guide.blocks("Certificates").map(({ text }) => text)
+    await guide.runCommands(`${certs}${start.replace(/^reefkv node .*$/m, asAdmin)}`)
+    guide.turnTo("schedulers.md")
     await guide.read("Separate processes")
     expect(await guide.runCommands(awaitWell)).toContain("3 of 3 send heartbeats")
   },

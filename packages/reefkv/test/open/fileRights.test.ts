@@ -23,3 +23,30 @@ test("a new backup is for its user alone, and one in an existing folder takes th
     ["770", "660"]
   ])
 })
+
+test("in folders that all users may read, data and backups are private", async () => {
+  const [data, archive, backup] = ["data", "archive", "backup"].map((name) => join(root, name))
+  for (const folder of [data, archive, backup]) {
+    mkdirSync(folder)
+    chmodSync(folder, 0o755)
+  }
+  {
+    await using db = await open(data, { backup: { to: archive } })
+    await db.raw.put("a", "1")
+    await db.backup(backup)
+  }
+  for (const folder of [data, archive, backup]) {
+    const found = readdirSync(folder, { recursive: true }).map((name) => modeOf(join(folder, name)))
+    expect(found).toContain("600")
+    expect(found.filter((mode) => !mode.endsWith("00"))).toEqual([])
+  }
+})
+
+test("open closes the folders of an existing database to other users, but not to a group that shares it", async () => {
+  const data = join(root, "existing")
+  await (await open(data)).close()
+  chmodSync(join(data, "store"), 0o755)
+  chmodSync(join(data, "scheduler"), 0o775)
+  await (await open(data)).close()
+  expect([modeOf(join(data, "store")), modeOf(join(data, "scheduler"))]).toEqual(["700", "770"])
+})

@@ -23,7 +23,8 @@ beforeAll(() => {
 }, buildTimeoutMs)
 afterAll(() => rmSync(root, { recursive: true }))
 
-const start = (name: string, args: ReadonlyArray<string>): RealProcess => spawnProcess({ name, main: executable, args })
+const start = (name: string, args: ReadonlyArray<string>, env: Record<string, string> = {}): RealProcess =>
+  spawnProcess({ name, main: executable, args, env })
 
 const ctl = async (pd: string, ...args: ReadonlyArray<string>): Promise<string> => {
   const { code, lines } = await start("ctl", ["ctl", "--pd", pd, ...args]).awaitEnd()
@@ -36,10 +37,14 @@ const isLinux = process.platform === "linux"
 const randomByte = () => 1 + Math.floor(Math.random() * 250)
 
 /** Starts `commands`, with addresses and folders replaced for this machine, and waits until all of them listen. */
-const startAll = async (commands: ReadonlyArray<string>, replace: (command: string, i: number) => string) => {
+const startAll = async (
+  commands: ReadonlyArray<string>,
+  replace: (command: string, i: number) => string,
+  env: Record<string, string> = {}
+) => {
   const processes = commands.map((command, i) => {
     const args = replace(command, i).trim().split(/\s+/)
-    return start(args[0] ?? "", args)
+    return start(args[0] ?? "", args, env)
   })
   await Promise.all(processes.map((one) => one.waitForLine(/ listening on | is ready/)))
   return {
@@ -160,6 +165,20 @@ const commandOfUnit = (kind: string): string => {
   return /^ExecStart=\/usr\/local\/bin\/reefkv (.*)$/m.exec(unit)?.[1] ?? ""
 }
 
+/** Makes the certificates as the unit's comment says. Returns the unit's variables, and the flags that `ctl` needs. */
+const secureUnit = async (kind: string, network: string) => {
+  const folder = join(root, `certificates-${kind}`)
+  const unit = readFileSync(join(deploy, `reefkv-${kind}.service`), "utf8")
+    .replaceAll("/etc/reefkv", folder)
+    .replaceAll("10.0.0", network)
+  const [, command = ""] = /^# +reefkv (ctl certs .*)$/m.exec(unit) ?? []
+  expect(await start("certs", command.split(" ")).awaitEnd()).toMatchObject({ code: 0 })
+  const env = Object.fromEntries(
+    Array.from(unit.matchAll(/^Environment=(\w+)=(.*)$/gm), ([, name, value]) => [name, value])
+  )
+  return { env, asAdmin: [`--ca=${folder}/ca.pem`, `--cert=${folder}/admin.pem`, `--key=${folder}/admin-key.pem`] }
+}
+
 test.skipIf(!isLinux).each([
   ["compose.yaml", 3],
   ["compose-separate.yaml", 4]
@@ -199,13 +218,17 @@ test.skipIf(!isLinux)(
   async () => {
     const network = `127.${randomByte()}.${randomByte()}`
     const command = commandOfUnit("node")
-    await using _ = await startAll([command, command, command], (text, i) =>
-      text
-        .replace("--host 10.0.0.1", `--host 10.0.0.${i + 1}`)
-        .replaceAll("10.0.0", network)
-        .replace(/\$\{STATE_DIRECTORY\}/, join(root, `node-unit-${i}`))
+    const { asAdmin, env } = await secureUnit("node", network)
+    await using _ = await startAll(
+      [command, command, command],
+      (text, i) =>
+        text
+          .replace("--host 10.0.0.1", `--host 10.0.0.${i + 1}`)
+          .replaceAll("10.0.0", network)
+          .replace(/\$\{STATE_DIRECTORY\}/, join(root, `node-unit-${i}`)),
+      env
     )
-    await ctl(`${network}.3:2379`, "put", "greeting", "hello")
+    await ctl(`${network}.3:2379`, ...asAdmin, "put", "greeting", "hello")
   },
   120_000
 )
@@ -213,27 +236,38 @@ test.skipIf(!isLinux)(
 test.skipIf(!isLinux)(
   "the units of systemd start a scheduler and a store",
   async () => {
-    const address = `127.${randomByte()}.${randomByte()}.1`
+    const network = `127.${randomByte()}.${randomByte()}`
+    const address = `${network}.1`
+    const { asAdmin, env } = await secureUnit("store", network)
     const commands = ["scheduler", "store"].map(commandOfUnit)
-    await using _ = await startAll(commands, (command, i) =>
-      // biome-ignore lint/suspicious/noTemplateCurlyInString: systemd replaces it.
-      command.replaceAll("10.0.0.1", address).replaceAll("${STATE_DIRECTORY}", join(root, `unit-${i}`))
+    await using _ = await startAll(
+      commands,
+      (command, i) =>
+        // biome-ignore lint/suspicious/noTemplateCurlyInString: systemd replaces it.
+        command.replaceAll("10.0.0.1", address).replaceAll("${STATE_DIRECTORY}", join(root, `unit-${i}`)),
+      env
     )
-    await ctl(`${address}:2379`, "put", "greeting", "hello")
+    await ctl(`${address}:2379`, ...asAdmin, "put", "greeting", "hello")
   },
   120_000
 )
 
 test.skipIf(!isLinux)(
-  "a container without arguments is a cluster for clients outside of it",
+  "a container without arguments is a cluster for clients outside of it, and keeps its data in the volume",
   async () => {
     const address = `127.${randomByte()}.${randomByte()}.1`
     const [, command = "[]"] = /^CMD (.*)$/m.exec(readFileSync(join(deploy, "Dockerfile"), "utf8")) ?? []
     const args: ReadonlyArray<string> = JSON.parse(command)
-    await using _ = await startAll([args.join(" ")], (text) =>
-      text.replace("0.0.0.0", address).replace("127.0.0.1", address)
-    )
-    await ctl(`${address}:2379`, "put", "greeting", "hello")
+    const startContainer = () =>
+      startAll([args.join(" ")], (text) =>
+        text.replace("127.0.0.1", address).replace("0.0.0.0", address).replace("/var/lib/reefkv", join(root, "volume"))
+      )
+    {
+      await using _ = await startContainer()
+      await ctl(`${address}:2379`, "put", "greeting", "hello")
+    }
+    await using _ = await startContainer()
+    expect(await ctl(`${address}:2379`, "get", "greeting")).toBe("hello")
     expect(await ctl(`${address}:2379`, "stores")).toContain(`${address}:20160`)
   },
   120_000

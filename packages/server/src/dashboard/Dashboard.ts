@@ -70,13 +70,11 @@ export const isDashboardPath = (path: string): boolean => path === "/dashboard" 
 export const makeDashboard = Effect.fnUntraced(function* (options: {
   readonly scheduler: SchedulerServiceShape
   readonly events: ProcessEvents
-  /** Host names of this scheduler, besides `localhost` and the name of the machine. */
-  readonly hostNames: () => ReadonlyArray<string>
   /** The scheduler's address, as `host:port`, for a client in this process. */
   readonly endpoint: () => string
   readonly dashboard: DashboardOptions
 }): Effect.fn.Return<Dashboard, never, Scope.Scope> {
-  const { dashboard, events, hostNames, scheduler } = options
+  const { dashboard, events, scheduler } = options
   const clock = yield* Clock.Clock
   const traffic = new Traffic(() => clock.currentTimeMillisUnsafe())
   const feed = yield* makeLiveFeed(scheduler, events, traffic)
@@ -153,7 +151,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
   )
   const files = makeFileHandler(dashboard.files)
   const http: HttpHandler = (request) => {
-    const foreign = foreignRequest(request, hostNames())
+    const foreign = foreignRequest(request)
     if (foreign !== undefined) return Effect.succeed(refusal(foreign, 403))
     return request.path.startsWith("/dashboard/api") ? api(request) : files(request)
   }

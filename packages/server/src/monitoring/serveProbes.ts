@@ -26,7 +26,7 @@ export const serveProbes = Effect.fnUntraced(
       if (request.path === "/live") return text("live\n")
       return isReady() ? text("ready\n") : text("not ready\n", 503)
     }
-    const http = yield* makeHttpServer((request) => Effect.sync(() => answer(request)), { idleMs })
+    const http = yield* makeHttpServer((request) => Effect.sync(() => answer(request)), { hostNames: "any", idleMs })
     yield* listen({ ...address, connectionsMax, firstBytesDeadlineMs: idleMs, onHttp: http.accept })
   },
   Effect.provideService(Security, { tls: undefined })

@@ -16,7 +16,7 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import { hostname } from "node:os"
-import { certificateNameOf } from "@reefkv/grpc"
+import { certificateNameOf, Security } from "@reefkv/grpc"
 import { isPageOfUnknownHost, messageOf } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import {
@@ -62,8 +62,11 @@ const HTTP_PIPELINED_MAX = 16
 export interface HttpServerOptions {
   /** Returns why the client of a request is not accepted, or undefined if it is accepted. */
   readonly refusalOf?: ((caller: Caller) => string | undefined) | undefined
-  /** The host names under which web pages may use the port, besides the machine's host name. */
-  readonly hostNames?: ReadonlyArray<string>
+  /**
+   * The host names under which web pages may use the port, besides the machine's host name. `any` is for a port that
+   * reveals and changes nothing.
+   */
+  readonly hostNames?: ReadonlyArray<string> | "any"
   readonly idleMs?: number
   readonly greetingMs?: number
   readonly heldBytesMax?: number
@@ -213,7 +216,7 @@ export const callerOf = (headers: IncomingHttpHeaders, certificateName: string |
   }
 })
 
-export const unknownHostText = (host: string | undefined): string =>
+const unknownHostText = (host: string | undefined): string =>
   `the host ${JSON.stringify(host)} is not known: use the server's IP address, or set server.advertise-addr to this name (for a node's dashboard: node.dashboard-names)`
 
 /** What is left of HTTP_HELD_BYTES_MAX. */
@@ -308,7 +311,8 @@ export const makeHttpServer = Effect.fnUntraced(function* (
     return added
   }
   const counters = { requests: 0, failures: 0 }
-  const knownNames = [hostname(), ...hostNames]
+  // With TLS the browser checks the host name against the certificate, so DNS rebinding fails before any request.
+  const knownNames = hostNames === "any" || (yield* Security).tls !== undefined ? undefined : [hostname(), ...hostNames]
   const server = createServer((incoming, response) => {
     counters.requests++
     incoming.on("error", () => {})
@@ -321,9 +325,10 @@ export const makeHttpServer = Effect.fnUntraced(function* (
       socket.destroy()
       return
     }
-    const refusal = isPageOfUnknownHost(incoming.headers, knownNames)
-      ? unknownHostText(incoming.headers.host)
-      : refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
+    const refusal =
+      knownNames !== undefined && isPageOfUnknownHost(incoming, knownNames)
+        ? unknownHostText(incoming.headers.host)
+        : refusalOf?.(callerOf(incoming.headers, certificateNameOf(socket)))
     if (refusal !== undefined) {
       // The connection's idle timer keeps running, so the connection is closed even if the client never reads this
       // response.

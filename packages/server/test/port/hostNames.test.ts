@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { request } from "node:http"
 import { hostname } from "node:os"
 import { Effect } from "effect"
 import { openPdPort } from "../../src/PdServer.ts"
@@ -25,19 +26,37 @@ const unknown = [
   "a:b"
 ]
 
-test("a request with an Origin reaches a route only under a known host name, and one without it under any", () =>
+const statusOf = (address: string, method: string, headers: Record<string, string>) =>
+  Effect.callback((resume) => {
+    request(`http://${address}/any`, { agent: false, method, headers }, (response) =>
+      resume(Effect.succeed(response.resume().statusCode))
+    )
+      .on("error", (error) => resume(Effect.die(error)))
+      .end()
+  })
+
+/** What a browser sends with a GET to a page's own origin, also if the page replaces the user agent or asks for a range. */
+const ofBrowsers = [
+  { "user-agent": "Mozilla/5.0" },
+  { "user-agent": "curl/8", "accept-encoding": "gzip, deflate" },
+  { "user-agent": "curl/8", "accept-encoding": "identity" }
+]
+
+test("a browser reaches a route only under a known host name, and a program under any", () =>
   Effect.gen(function* () {
     const { address } = yield* openPdPort(
       { bindings: [], http: () => Effect.succeed(json("done")) },
       { host: "127.0.0.1", port: 0, advertiseAddress: "db.example:1", dashboard: { publicNames: ["Proxy.example"] } }
     )
-    for (const method of ["GET", "POST", "DELETE"]) {
-      const statusOf = (headers: Record<string, string>) =>
-        Effect.promise(async () => (await fetch(`http://${address}/any`, { method, headers })).status)
-      for (const host of [...known, ...unknown]) {
-        expect(yield* statusOf({ host }), host).toBe(200)
-        expect(yield* statusOf({ host, origin: `http://${host}` }), host).toBe(known.includes(host) ? 200 : 403)
+    for (const host of [...known, ...unknown]) {
+      const forPages = known.includes(host) ? 200 : 403
+      for (const method of ["GET", "POST", "DELETE"]) {
+        expect(yield* statusOf(address, method, { host }), host).toBe(200)
+        expect(yield* statusOf(address, method, { host, origin: `http://${host}` }), host).toBe(forPages)
       }
+      expect(yield* statusOf(address, "GET", { host, "accept-encoding": "gzip" }), host).toBe(200)
+      for (const headers of ofBrowsers)
+        expect(yield* statusOf(address, "GET", { host, ...headers }), host).toBe(forPages)
     }
   }).pipe(Effect.scoped, Effect.runPromise))
 
@@ -48,7 +67,6 @@ test.each([
   Effect.gen(function* () {
     const handler = () => Effect.succeed(json("done"))
     const { address } = yield* makeStatusServer({ host: "127.0.0.1", port: 0 }, handler, "db.example")
-    const headers = { host, origin: `http://${host}` }
-    expect((yield* Effect.promise(() => fetch(`http://${address}/any`, { headers }))).status).toBe(status)
+    for (const headers of ofBrowsers) expect(yield* statusOf(address, "GET", { host, ...headers })).toBe(status)
   }).pipe(Effect.scoped, Effect.runPromise)
 )

@@ -21,7 +21,7 @@ import type {
 /** Longer than any wait of the server. A browser has few connections to one host, and silent requests would take them all. */
 const answerMsMax = 30_000
 
-/** The dashboard of a directory changes queues only with the key that its command has printed. */
+/** The dashboard of a directory answers only requests with the key that its command has printed. */
 const keyHeader = (): Record<string, string> => {
   const key = new URLSearchParams(location.search).get("key")
   return key === null ? {} : { authorization: `Bearer ${encodeURIComponent(key)}` }
@@ -30,7 +30,7 @@ const keyHeader = (): Record<string, string> => {
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
     body === undefined
-      ? {}
+      ? { headers: keyHeader() }
       : { method: "POST", headers: { "content-type": "application/json", ...keyHeader() }, body: JSON.stringify(body) }
   const response = await fetch(`./api/${path}`, { ...init, signal: AbortSignal.timeout(answerMsMax) }).catch(
     (error: unknown) => {

@@ -1,4 +1,4 @@
-/** The owner's socket, or its named pipe on Windows. Only users who may write the directory can use it. */
+/** The owner's socket, or its named pipe on Windows. Only the directory's owner, and its group if that may write, can use it. */
 import {
   chmodSync,
   closeSync,
@@ -53,8 +53,8 @@ const listenOn = Effect.fnUntraced(function* (path: string, onSocket: OnSocket) 
 })
 
 /**
- * Moves the socket `name` from this process's private `folder` into `directory`, after granting access to the users who
- * may write that directory.
+ * Moves the socket `name` from this process's private `folder` into `directory`, after granting access to the owner of
+ * that directory, and to its group if the group may write there.
  */
 const publish = (directory: string, folder: string, name: string): void => {
   const fd = openNoFollow(folder, constants.O_RDONLY | constants.O_DIRECTORY)
@@ -67,7 +67,7 @@ const publish = (directory: string, folder: string, name: string): void => {
     const own = lstatSync(path)
     if (!own.isSocket() || own.uid !== uid || (folderMode & 0o077) !== 0) throw new Error(`${folder} is not private`)
     const mode = inheritOwner(directory, own, (owner, group) => lchownSync(path, owner, group))
-    chmodSync(path, 0o600 | (mode & 0o020 ? 0o060 : 0) | (mode & 0o002 ? 0o006 : 0))
+    chmodSync(path, 0o600 | (mode & 0o020 ? 0o060 : 0))
     renameSync(path, socketPath(directory))
   } finally {
     closeSync(fd)

@@ -11,6 +11,11 @@ export interface Broken {
 
 export const broken: ReadonlyArray<Broken> = [
   {
+    suite: "operate",
+    test: "guides.system.test.ts: docs/guide/operate.md works as written",
+    change: "refuse to run without certificates and a CA"
+  },
+  {
     suite: "programs",
     test: "readme.system.test.ts: adapters.md, example 2",
     change: "`reefkv/unstorage` needs the option"

@@ -64,7 +64,7 @@ const makeCopy = async (): Promise<string> => {
   return folder
 }
 
-/** Returns the names of the tests that have failed, and all output. */
+/** Returns the names of the tests that were skipped or have failed, and all output. */
 const runSuite = async ({ only = "", tests }: Suite) => {
   copy ??= await makeCopy()
   const files = releasedFiles([tests]).filter((path) => path.endsWith(".test.ts"))
@@ -80,7 +80,8 @@ const runSuite = async ({ only = "", tests }: Suite) => {
   const cases = parseCases(readFileSync(report, "utf8"))
   expect(new Set(cases.map(({ file }) => file)), output).toEqual(new Set(files))
   const failures = cases.filter(({ failure }) => failure !== undefined)
-  return { failed: failures.map(({ file, name }) => `${basename(file)}: ${name}`), output }
+  const skipped = cases.filter(({ isSkipped }) => isSkipped).map(({ file, name }) => `${basename(file)}: ${name}`)
+  return { skipped, failed: failures.map(({ file, name }) => `${basename(file)}: ${name}`), output }
 }
 
 describe.skipIf(!hasHistory)(`the manual of ${version}`, () => {
@@ -103,8 +104,10 @@ describe.skipIf(!hasHistory)(`the manual of ${version}`, () => {
     test(
       `${suite.name}: only the examples in broken.ts fail`,
       async () => {
-        const { failed, output } = await runSuite(suite)
-        expect(failed.toSorted(), output).toEqual(listed.toSorted())
+        const { failed, output, skipped } = await runSuite(suite)
+        // A machine without namespaces skips some examples, and adds the reason to their names.
+        const expected = listed.filter((name) => !skipped.some((one) => one.startsWith(`${name} (skipped`)))
+        expect(failed.toSorted(), output).toEqual(expected.toSorted())
       },
       suiteTimeoutMs
     )

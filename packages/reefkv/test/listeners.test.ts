@@ -1,0 +1,36 @@
+/** The library's side of the rule for listeners and tokens. For the host `127.1`, see cli/listeners.system.test.ts. */
+import { expect, test } from "bun:test"
+import { nodeFlags } from "../src/cluster/nodeFlags.ts"
+import { flagsText } from "../src/cluster/SharedNode.ts"
+import { connect, open } from "../src/index.ts"
+import { serveKvConnect } from "../src/kvConnect.ts"
+
+test("serveKvConnect beyond loopback needs a token or insecure", async () => {
+  await using db = await open()
+  const serve = async (options) => {
+    await using server = await serveKvConnect(db, { host: "127.1", port: 0, ...options })
+    return server.url
+  }
+  await expect(serve({})).rejects.toThrow("127.1 is not a loopback address")
+  await expect(serve({ insecure: "false" })).rejects.toThrow("insecure must be true or false")
+  for (const options of [{ token: "secret" }, { insecure: true }]) expect(await serve(options)).toStartWith("http://")
+})
+
+test("connect refuses a token without tls, and does not ask for the token", async () => {
+  for (const token of ["secret", () => Promise.reject(new Error("asked"))]) {
+    expect(await connect("127.0.0.1:1", { token }).catch((error) => error)).toMatchObject({
+      reason: "invalid-argument",
+      message: expect.stringContaining("token needs the option tls")
+    })
+  }
+})
+
+test("insecure reaches the node, but is not among the flags that a process of 0.13 compares", () => {
+  const cluster = { host: "127.0.0.1", peers: "127.0.0.1" }
+  const flags = nodeFlags("app.db", { ...cluster, insecure: true })
+  expect(flags["security.insecure"]).toBe("true")
+  expect(flagsText({ flags })).toBe(flagsText({ flags: nodeFlags("app.db", cluster) }))
+  expect(() => nodeFlags("app.db", { ...cluster, settings: { "security.insecure": true } })).toThrow(
+    "comes from insecure"
+  )
+})
