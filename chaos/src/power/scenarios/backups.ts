@@ -23,6 +23,12 @@ const fillSource: Step = ({ home }, ack) =>
     await shop.work(ack, sourceRounds)
   })
 
+/** Fills the source and ends its backup, so that a program without the option `backup` may write to it. */
+const fillPlainSource: Step = async (sandbox, ack) => {
+  await fillSource(sandbox, ack)
+  await ctl("--data", `${sandbox.home}/source`, "backup", `${sandbox.home}/archive`, "--forget")
+}
+
 const hasSource = async (shop: Shop): Promise<void> => {
   await shop.verify(rounds(sourceRounds))
   ok((await shop.db.in(items).count()) === sourceItems, "lost: restored rows")
@@ -94,7 +100,7 @@ const checkFiles: Check = async ({ home, root }, acked) => {
 export const backups: Scenarios = {
   continuous: continuous({ restoreIfEmpty: false }),
   handover: continuous({ restoreIfEmpty: true }),
-  files: { setup: fillSource, steps: [writeFiles], check: checkFiles, isSerial: true },
+  files: { setup: fillPlainSource, steps: [writeFiles], check: checkFiles, isSerial: true },
   restore: {
     setup: fillSource,
     steps: [({ home, root }, ack) => restore(root, home).then(() => ack("restored"))],

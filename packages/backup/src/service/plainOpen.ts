@@ -72,14 +72,23 @@ const checkLastHolder = Effect.fnUntraced(function* (endpoint: BackupEndpoint, a
   if (marks.isInHandovers) return yield* refuse("another database has held the archive after this one")
 })
 
-/** Checks a database that is open. The archive is read only if the database is new, or takes part in handovers. */
-export const checkPlainOpen = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
-  // Retry, because the owner of a shared directory may be exiting, and another process then answers.
-  const { isInHandovers } = yield* Effect.retry(readMarks(endpoint), { times: repeatsMax })
-  const isEmpty = Effect.gen(function* () {
-    return (yield* readRestoreMark(endpoint)) === undefined && (yield* isNew(endpoint))
-  })
-  if (isInHandovers) yield* checkLastHolder(endpoint, archive)
-  else yield* refuseBesideData(archive, Effect.retry(isEmpty, { times: repeatsMax }))
-  return { isInHandovers }
-})
+/**
+ * Checks a database that is open, and returns true if it takes part in handovers. The archive is read only then, or if
+ * the database is new. A damaged database is not new, and its writer reports the damage.
+ */
+export const checkPlainOpen = Effect.fnUntraced(
+  function* (endpoint: BackupEndpoint, archive: Archive) {
+    // Retry, because the owner of a shared directory may be exiting, and another process then answers.
+    const { isInHandovers } = yield* Effect.retry(readMarks(endpoint), { times: repeatsMax })
+    const isEmpty = Effect.gen(function* () {
+      return (yield* readRestoreMark(endpoint)) === undefined && (yield* isNew(endpoint))
+    })
+    if (isInHandovers) yield* checkLastHolder(endpoint, archive)
+    else yield* refuseBesideData(archive, Effect.retry(isEmpty, { times: repeatsMax }))
+    return isInHandovers
+  },
+  Effect.catchIf(
+    (error) => error._tag === "KvError" && error.code === "damaged",
+    () => Effect.succeed(false)
+  )
+)

@@ -3,6 +3,8 @@ import { expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { open as openByteStore } from "@reefkv/client"
+import { gateOf } from "@reefkv/embedded/internal"
 import { collection, open, unchecked } from "../../src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })
@@ -25,6 +27,11 @@ const makeWorld = (options: { durable?: true; restoreIfEmpty?: true } = {}) => {
   const start = (hasBackup = true) => open(directory, { onEvent, ...(hasBackup && { backup: { to, ...options } }) })
   const session = async (work: (db: Awaited<ReturnType<typeof start>>) => Promise<unknown>, hasBackup = true) => {
     await using db = await start(hasBackup)
+    if (!hasBackup) {
+      // Release 0.13 lets a program without the option `backup` write to a durable directory.
+      await using shared = await openByteStore({ directory })
+      gateOf(shared.embedded).gate.isInHandovers = false
+    }
     await work(db)
   }
   const objects = () => readdirSync(to, { recursive: true, encoding: "utf8" }).sort()
