@@ -1,6 +1,9 @@
 /** What `open` checks with the option `backup` but without `restoreIfEmpty`, and without the option. */
 import { expect, test } from "bun:test"
 import { existsSync } from "node:fs"
+import { embeddedEndpoint } from "@reefkv/backup/internal"
+import { open as openByteStore } from "@reefkv/client"
+import { Effect } from "effect"
 import { open } from "../../src/index.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { orders } from "./container.ts"
@@ -101,6 +104,37 @@ test(
     await script.in(orders).count()
     await pause(120_000)
     expect([await script.in(orders).count(), events]).toEqual([0, ["backup-stalled"]])
+  },
+  timeoutMs
+)
+
+test(
+  "a standby that was killed while it replaced its rows shows none until it has finished",
+  async () => {
+    await using files = makePrograms()
+    const handsOver = { restoreIfEmpty: true }
+    await write(openIn(files, "holder", handsOver), "first")
+    await (await openIn(files, "standby", handsOver)).close()
+    {
+      await using store = await openByteStore({ directory: files.at("standby") })
+      const markMixed = Effect.gen(function* () {
+        const { records } = yield* embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
+        const record = JSON.parse(yield* records.get("log/handover"))
+        yield* records.set(
+          "log/handover",
+          JSON.stringify({ ...record, position: { ...record.position, isMixed: true } })
+        )
+      })
+      await Effect.runPromise(Effect.scoped(markMixed))
+    }
+    {
+      await using script = await open(files.at("standby"), { onEvent() {} })
+      const message = expect.stringContaining("reads wait until this standby has replaced its rows")
+      await expect(script.in(orders).get(["first"])).rejects.toMatchObject({ message })
+    }
+    await expect(openIn(files, "standby")).rejects.toMatchObject(refused("has not finished replacing its rows"))
+    await using standby = await openIn(files, "standby", handsOver)
+    expect(await standby.in(orders).get(["first"])).toEqual(row)
   },
   timeoutMs
 )

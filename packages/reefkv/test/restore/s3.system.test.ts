@@ -77,7 +77,11 @@ describe.skipIf(minioPath === undefined)(withMinio("a continuous backup in S3"),
       })
       const backup = { to, s3: { ...minio.s3, endpoint: proxy.url.origin }, restoreIfEmpty: true }
       await using db = await open(":memory:", { backup, onEvent() {} })
-      expect(await order(db)).toBe(4)
+      expect(await look(db)).toMatchObject({ counter: 3 })
+      await expect(order(db)).rejects.toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining("conditional writes")
+      })
       const problem = await awaitCondition("the writer's refusal", async () => (await db.backupStatus()).problem)
       expect(problem).toContain("conditional writes")
       expect(written.filter((path) => !path.includes("/.probe-"))).toEqual([])
