@@ -1,5 +1,7 @@
 /** Opens the clients for the cluster at `--pd` or the directory at `--data`. They are closed when the command ends. */
-import { makeNetworkClient } from "@reefkv/client"
+
+import { type Clients, makeNetworkClient } from "@reefkv/client"
+import { guardRestores } from "@reefkv/client/internal"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
@@ -16,7 +18,13 @@ export const clientsOf = Effect.fnUntraced(function* (version: ApiVersion) {
   })
 })
 
-export const clients = Effect.flatMap(findApiVersion, clientsOf)
+/** Fails if the database is half restored. The clients also refuse their calls if a restore begins later. */
+export const refuseHalfRestored = (opened: Clients) =>
+  Effect.flatMap(guardRestores(opened), (refusal) => (refusal === undefined ? Effect.void : Effect.fail(refusal)))
 
-export const client = Effect.map(clients, ({ raw }) => raw)
+const anyClients = Effect.flatMap(findApiVersion, clientsOf)
+export const clients = Effect.tap(anyClients, (opened: Clients) => refuseHalfRestored(opened))
+
+/** A raw client for commands on regions, which also work during a restore. */
+export const client = Effect.map(anyClients, ({ raw }) => raw)
 export const txnClient = Effect.map(clients, ({ txn }) => txn)

@@ -8,7 +8,7 @@ import { isOfTransaction } from "@reefkv/backup/internal/data"
 import type { Entry, KvError, ScanOptions } from "@reefkv/client"
 import { Effect, Stream } from "effect"
 import { findApiVersion } from "./apiVersion.ts"
-import { clientsOf } from "./client.ts"
+import { clientsOf, refuseHalfRestored } from "./client.ts"
 import { switchFlag } from "./flags.ts"
 
 export const txnFlag = switchFlag(
@@ -30,7 +30,10 @@ export const openReader = Effect.fnUntraced(function* ({ txn }: { readonly txn: 
   const version = yield* findApiVersion
   // Open separate clients for each kind, because with API version V1 a single client refuses to use both kinds.
   const readsOf = (kind: "raw" | "txn") =>
-    Effect.map(clientsOf(version), (clients): Reads => (kind === "txn" ? clients.txn.snapshot() : clients.raw))
+    Effect.map(
+      Effect.tap(clientsOf(version), refuseHalfRestored),
+      (clients): Reads => (kind === "txn" ? clients.txn.snapshot() : clients.raw)
+    )
   const reads = yield* readsOf(txn ? "txn" : "raw")
   return {
     get: (key: Uint8Array) => reads.get(key),

@@ -1,7 +1,9 @@
 /** Opens the data of the cluster at `--pd` or of the directory at `--data`. */
+
 import type { BackupEndpoint } from "@reefkv/backup/internal"
 import { connectData } from "@reefkv/backup/internal/data"
 import { Effect, Option } from "effect"
+import { refuseHalfRestored } from "./client.ts"
 import { openDirectory } from "./directory.ts"
 import { addressesIn } from "./PdApi.ts"
 import { pdApi, root } from "./root.ts"
@@ -49,6 +51,7 @@ export const openEndpoint = Effect.fnUntraced(function* (options: Options = {}) 
 
 export const openData = Effect.fnUntraced(function* (options: Options = {}) {
   const { data } = yield* root
-  if (Option.isSome(data)) return (yield* directoryEndpoint(data.value, options)).data
-  return yield* connectData(yield* clusterAddress)
+  if (Option.isNone(data)) return yield* connectData(yield* clusterAddress)
+  const clients = yield* Effect.tap(openDirectory(data.value, options), refuseHalfRestored)
+  return (yield* (yield* backups).embeddedEndpoint(clients, clients.embedded)).data
 })

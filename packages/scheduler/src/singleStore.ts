@@ -30,6 +30,7 @@ import { isBinding, isLogHold, makeBackupState, type UpdateBackupState } from ".
 import { automaticCommand, clusterCommands, loadGcRecords } from "./gc/gcRecords.ts"
 import { Holders, hasOldVersions, isStep, lockOrders, stepMsOf } from "./gc/Holders.ts"
 import { refuseFuture, SafePoints, type SafePointTarget } from "./gc/SafePoints.ts"
+import { trackRestore } from "./gc/trackRestore.ts"
 import { allocSplitIds, makeIdAllocator } from "./records/IdAllocator.ts"
 import { identify } from "./records/identity.ts"
 import { type Command, makeCommandLog } from "./records/persist.ts"
@@ -75,6 +76,7 @@ export interface SingleStoreScheduler {
   readonly advanceTxnSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly advanceGcSafePoint: (target: bigint) => Effect.Effect<bigint, SchedulerError>
   readonly updateBackupState: UpdateBackupState
+  readonly isRestoring: () => boolean
   /**
    * Makes the client's `reportResolved` callback, which turns automatic GC on: both safe points then stay `historyMs`
    * behind the current time.
@@ -207,11 +209,13 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       return ts && issue(ts)
     }
     let prewriteTs = 0n
+    const restore = yield* trackRestore(makeBackupState(log, (...hold) => changing.withPermit(setBarrier(...hold))))
 
     return {
       clusterId,
       time: tso,
-      updateBackupState: makeBackupState(log, (...hold) => changing.withPermit(setBarrier(...hold))),
+      updateBackupState: restore.update,
+      isRestoring: restore.isUnfinished,
       collecting: (historyMs) => (_storeId, ts, report) => changing.withPermit(onReport(ts, report, historyMs())),
       timestampUnsafe: () => {
         const ts = tso.nextUnsafe(1)

@@ -3,7 +3,7 @@
  * version V2 does.
  */
 import type { Clients } from "@reefkv/client"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import { type EmbeddedStore, gateOf } from "@reefkv/embedded/internal"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -34,6 +34,7 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, e
     noun: "database",
     data,
     isOnlyWriter,
+    mayHaveLeases: Effect.suspend(() => gateOf(embedded).mayHaveGuests),
     leftOut: Effect.succeed([]),
     raiseTimestamps: (above) => raiseTimestamps(time, above),
     clusterId: pd.clusterId,

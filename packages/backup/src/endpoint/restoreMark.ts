@@ -35,5 +35,5 @@ export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<Restore
 
 export const halfRestored = ({ noun }: BackupEndpoint, { from }: RestoreMark): BackupError =>
   new BackupError({
-    message: `the ${noun} is incomplete: its restore from ${from} is not finished. Run that restore again, or use a new ${noun}`
+    message: `the ${noun} is incomplete: its restore from ${from} is not finished. Run that restore again, or give it up with \`reefkv ctl restore --abandon\``
   })

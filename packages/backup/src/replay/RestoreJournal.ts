@@ -9,9 +9,11 @@
  * 2. The leader B finishes the restore, and clients write new values.
  * 3. A wakes up, and writes old values over them, or brings the journal back.
  */
+
 import { KvError } from "@reefkv/client"
-import { isUnimplemented } from "@reefkv/client/internal"
+import { isUnimplemented, restoreLeaseMs } from "@reefkv/client/internal"
 import { Effect, Option, Random, Schema, Semaphore } from "effect"
+import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
@@ -155,20 +157,11 @@ export interface OpenJournal {
   readonly remove: Effect.Effect<void, KvError>
 }
 
-/**
- * Begins a restore, or takes over the unfinished restore in `found`. Fails if another attempt has set the fence since
- * `findJournal`.
- */
-export const openJournal = Effect.fnUntraced(function* (
-  endpoint: BackupEndpoint,
-  found: FoundJournal,
-  given: Journal
-): Effect.fn.Return<OpenJournal, KvError> {
-  const { loader, noun, records } = endpoint
-  const first: Journal = { ...given, loadedAt: loader?.commitTs }
-  const { fenceName, followsName, journalName } = namesOf(endpoint)
+/** Sets the fence together with `changes`. Fails if another attempt has set the fence since `findJournal`. */
+const takeFence = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, changes: RecordChanges) {
+  const { noun, records } = endpoint
+  const { fenceName } = namesOf(endpoint)
   const fence = { name: fenceName, text: `${yield* Random.nextInt}/${yield* Random.nextInt}` }
-  const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   let isTakenOver = false
   const checkFence = Effect.flatMap(records.get(fenceName), (text) => {
     if (text === fence.text) return Effect.void
@@ -178,10 +171,45 @@ export const openJournal = Effect.fnUntraced(function* (
       message: `another restore into this ${noun} has taken over, so this one stops`
     })
   })
-  const update = (changes: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...changes }), checkFence)
+  const update = (more: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...more }), checkFence)
+  yield* update({ ...changes, put: [fence, ...(changes.put ?? [])], onlyIf: { name: fenceName, text: found.fence } })
+  // Change the fence too, so that a delayed request of this attempt cannot recreate the journal.
+  const end = (remove: ReadonlyArray<string>) =>
+    Effect.andThen(
+      records.update({ onlyIf: fence, remove, put: [{ ...fence, text: `${fence.text} done` }] }),
+      Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
+    )
+  return { checkFence, isTakenOver: () => isTakenOver, update, end }
+})
+
+/** The margin is for requests that are on their way, and for clocks that run at different rates. */
+const leasesEndMs = restoreLeaseMs * 1.1
+
+/**
+ * Begins a restore, or takes over the unfinished restore in `found`. Fails if another attempt has set the fence since
+ * `findJournal`. `isResumed` is true if the target may have keys of this restore.
+ */
+export const openJournal = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  found: FoundJournal,
+  given: Journal,
+  isResumed = found.from !== undefined
+): Effect.fn.Return<OpenJournal, BackupError | KvError> {
+  const first: Journal = { ...given, loadedAt: endpoint.loader?.commitTs }
+  const { followsName, journalName } = namesOf(endpoint)
+  const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   const follows = first.follows ? [{ name: followsName, text: "true" }] : []
-  const remove = found.journal?.follows && !first.follows ? [followsName] : []
-  yield* update({ put: [fence, recordOf(first), ...follows], remove, onlyIf: { name: fenceName, text: found.fence } })
+  const { checkFence, end, isTakenOver, update } = yield* takeFence(endpoint, found, {
+    put: [recordOf(first), ...follows],
+    remove: found.journal?.follows && !first.follows ? [followsName] : []
+  })
+  const remove = end([journalName, ...follows.map(({ name }) => name)])
+  const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
+  if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {
+    // Wait until all programs know of the mark. One of them may write until then, and its write must not be replaced.
+    yield* Effect.sleep(leasesEndMs)
+    if (!isResumed) yield* Effect.tapErrorTag(refuseUnlessEmpty(endpoint), "BackupError", () => remove)
+  }
   let current = first
   const mutex = Semaphore.makeUnsafe(1)
   return {
@@ -194,17 +222,18 @@ export const openJournal = Effect.fnUntraced(function* (
         })
       ),
     checkFence,
-    isTakenOver: () => isTakenOver,
-    // Change the fence too, so that a delayed request of this attempt cannot recreate the journal.
-    remove: Effect.andThen(
-      records.update({
-        onlyIf: fence,
-        remove: [journalName, ...follows.map(({ name }) => name)],
-        put: [{ ...fence, text: `${fence.text} done` }]
-      }),
-      Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
-    )
+    isTakenOver,
+    remove
   }
+})
+
+/** Takes over an unfinished restore to give it up. The mark stays, but without any progress that a restore could resume. */
+export const openAbandoned = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, from: string) {
+  const { followsName, journalName } = namesOf(endpoint)
+  const { checkFence, end } = yield* takeFence(endpoint, found, {
+    put: [{ name: journalName, text: JSON.stringify({ from }) }]
+  })
+  return { checkFence, remove: end([journalName, followsName]) }
 })
 
 /**

@@ -1,11 +1,21 @@
 /** The steps that the restores of a manual and of a continuous backup share. A manual backup is a base without a log. */
+
 import { Effect } from "effect"
 import type { Base } from "../base/readBase.ts"
 import { firstKeyOf, type RestoreJournal, restoreBase } from "../base/restoreBase.ts"
+import type { DataKind } from "../common/Kind.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
 import { sharedCheck } from "../endpoint/smallTransactions.ts"
 import { type Journal, type OpenJournal, withPosition } from "./RestoreJournal.ts"
+
+export const withFence = <K extends DataKind>(
+  kind: KindData<K>,
+  checkFence: OpenJournal["checkFence"]
+): KindData<K> => ({
+  ...kind,
+  write: (items) => kind.writeIf?.(items, checkFence) ?? Effect.andThen(checkFence, kind.write(items))
+})
 
 /**
  * Wraps the endpoint so that each write checks the journal's fence first. A bulk loader needs no such check, because it
@@ -15,11 +25,8 @@ export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEn
   const { data, loader } = endpoint
   if (loader !== undefined) return endpoint
   const checkFence = sharedCheck(journal.checkFence)
-  const withFence = (kind: KindData): KindData => ({
-    ...kind,
-    write: (items) => kind.writeIf?.(items, checkFence) ?? Effect.andThen(checkFence, kind.write(items))
-  })
-  return { ...endpoint, data: { ...data, kindsFor: (kinds) => data.kindsFor(kinds).map(withFence) } }
+  const kindsFor: typeof data.kindsFor = (kinds) => data.kindsFor(kinds).map((kind) => withFence(kind, checkFence))
+  return { ...endpoint, data: { ...data, kindsFor } }
 }
 
 /**

@@ -100,7 +100,7 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
 const needsRestore = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const wasNew = yield* isNew(endpoint)
   const mark = yield* readRestoreMark(endpoint)
-  // Do not continue a restore that a user has begun. That is left to the user, and `open` warns about it.
+  // Do not continue a restore that a user has begun. That is left to the user, and calls are refused until then.
   return mark === undefined ? wasNew : mark.isAutomatic === true
 })
 

@@ -71,11 +71,11 @@ const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<
  * Opens the journal, or returns undefined if the target cannot keep records. That includes a directory whose owning
  * process runs an earlier release, which lists no records and refuses to write them.
  */
-const openIfKept = (target: BackupEndpoint, found: FoundJournal | undefined, first: Journal) =>
+const openIfKept = (target: BackupEndpoint, found: FoundJournal | undefined, first: Journal, hasKeys: boolean) =>
   found === undefined
     ? Effect.undefined
     : Effect.catchIf(
-        openJournal(target, found, first),
+        openJournal(target, found, first, hasKeys || found.from !== undefined),
         ({ reason }) => reason === "refused" && target.noun === "database" && target.loader === undefined,
         (error) =>
           Effect.flatMap(findJournalIfKept(target), (now) =>
@@ -112,7 +112,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   // replaced, or the next attempt would trust it.
   const usesFile = options.progressDir !== undefined || (path !== undefined && existsSync(path))
   const named = usesFile ? yield* openFile : undefined
-  const kept = yield* openIfKept(target, found, first)
+  const kept = yield* openIfKept(target, found, first, hasKeys)
   const file = named ?? (kept === undefined ? yield* openFile : undefined)
   if (file === undefined && kept === undefined) {
     return yield* new BackupError({

@@ -47,7 +47,8 @@ export const backup = Command.make(
   },
   Effect.fnUntraced(
     function* ({ folder, jobs, keepHours, since, verified, ...flags }) {
-      if (![folder, ...Option.toArray(verified), ...Option.toArray(since)].some((place) => /^\s*s3:/i.test(place))) {
+      // A backup in a folder can build on one in a bucket, so `--since` and `verify` may need these flags.
+      if (Option.isNone(verified) && Option.isNone(since) && !/^\s*s3:/i.test(folder)) {
         yield* refuseGiven("is for s3://, and cannot be used with a folder", {
           "--s3-endpoint": flags.s3Endpoint,
           "--s3-region": flags.s3Region

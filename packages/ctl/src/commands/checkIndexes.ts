@@ -1,6 +1,5 @@
 /** `check-indexes [collection]`: compares the indexes of collections with their rows. */
 import { KvError } from "@reefkv/client"
-import { restoreChecks } from "@reefkv/client/internal"
 import { textOf } from "@reefkv/format"
 import {
   collectionNamed,
@@ -63,11 +62,6 @@ export const checkIndexes = Command.make(
     const names = Option.isSome(collection)
       ? yield* Effect.as(collectionNamed(reads, collection.value), [collection.value])
       : (yield* listCollections(reads)).map(({ name }) => name).filter((name) => name !== countersName)
-    if (yield* awaited(async () => restoreChecks.get(both.txn.watch)?.())) {
-      return yield* new CtlError({
-        message: "the restore of this database is not finished. Wait for it, or run it again"
-      })
-    }
     const { transaction } = toolStore(both)
     const reports = yield* Effect.forEach(names, (name) => awaited(() => compareIndexes(transaction, name, { repair })))
     const json = reports.map((report) => ({

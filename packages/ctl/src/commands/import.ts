@@ -11,9 +11,9 @@ import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
-import { beforeWrite } from "../clientsForWrite.ts"
 import { switchFlag } from "../flags.ts"
 import { parseImportLine } from "../importLine.ts"
+import { noteWrite } from "../noteWrite.ts"
 import { openData } from "../openEndpoint.ts"
 import { ResentKeys } from "../ResentKeys.ts"
 import { print } from "../root.ts"
@@ -152,7 +152,7 @@ export const importLines = Command.make(
       }
     })
 
-    yield* beforeWrite
+    yield* noteWrite
     yield* Stream.runForEach(chunksOf(file), (chunk) => store(reader.push(chunk)))
     yield* store(reader.end())
     yield* write

@@ -16,7 +16,7 @@ import { switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
-import { refuseGiven } from "../unusedFlags.ts"
+import { refuseGiven, usageError } from "../unusedFlags.ts"
 
 const momentOf = Effect.fnUntraced(function* (text: string) {
   const parsed = (yield* backups).parseMoment(text, yield* Clock.currentTimeMillis)
@@ -24,11 +24,22 @@ const momentOf = Effect.fnUntraced(function* (text: string) {
   return yield* new CtlError({ message: `--at: ${parsed.failure}`, exitCode: 2 })
 })
 
+const giveUp = Effect.gen(function* () {
+  const { abandonDirectory, abandonRestore } = yield* backups
+  const { data } = yield* root
+  const note = "another process is restoring this directory"
+  yield* Option.isSome(data)
+    ? showSteps((show) => abandonDirectory(data.value, () => show({ step: "wait", done: 0, total: 1, note })))
+    : Effect.flatMap(openEndpoint(), abandonRestore)
+  yield* print({ abandoned: true }, () => "the restore is given up, and its target is empty")
+})
+
 export const restore = Command.make(
   "restore",
   {
     folder: Argument.String("folder").pipe(
-      Argument.withDescription("The folder of a manual or a continuous backup, or s3://bucket/prefix")
+      Argument.withDescription("The folder of a manual or a continuous backup, or s3://bucket/prefix"),
+      Argument.optional
     ),
     time: textFlag("at").pipe(
       Flag.withDescription(
@@ -46,11 +57,30 @@ export const restore = Command.make(
       "follow",
       "Keep applying the log of a continuous backup, and leave the cluster half restored. The same command without this flag catches up and finishes"
     ),
+    abandon: switchFlag(
+      "abandon",
+      "Give an unfinished restore up, and delete all keys of its target. It takes no folder, and refuses a target that is not half restored"
+    ),
     jobs,
     ...archiveFlags
   },
   Effect.fnUntraced(
-    function* ({ folder, follow, jobs, progressDir, time, ...flags }) {
+    function* ({ abandon, folder: given, follow, jobs, progressDir, time, ...flags }) {
+      if (abandon) {
+        yield* refuseGiven("cannot be used with --abandon", {
+          "a folder": given,
+          "--at": time,
+          "--follow": follow,
+          "--progress-dir": progressDir,
+          "--key-file": flags.keyFile,
+          "--old-key-file": flags.oldKeyFiles.length > 0,
+          "--s3-endpoint": flags.s3Endpoint,
+          "--s3-region": flags.s3Region
+        })
+        return yield* giveUp
+      }
+      if (Option.isNone(given)) return yield* usageError("name the backup to restore: a folder, or s3://bucket/prefix")
+      const folder = given.value
       const {
         describeRestored,
         finishFollowing,
@@ -125,6 +155,7 @@ export const restore = Command.make(
     {
       command: 'ctl --data restored.db restore s3://bucket/shop --at "10 minutes ago"',
       description: "Restore a continuous backup to a time, into a new directory"
-    }
+    },
+    { command: "ctl restore --abandon", description: "Give an unfinished restore up, and empty the cluster" }
   ])
 )

@@ -2,14 +2,13 @@
 
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
-import { restoreChecks } from "@reefkv/client/internal"
 import { textFlag } from "@reefkv/process/internal"
 import { terminalLine } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
-import { clients } from "../client.ts"
+import { clients, refuseHalfRestored } from "../client.ts"
 import { openDirectory } from "../directory.ts"
 import { root } from "../root.ts"
 import { toolStore } from "../toolStore.ts"
@@ -66,12 +65,7 @@ export const failureOf = (error: unknown, message = messageOf(error)): CtlError 
 
 export const openRowStore = Effect.fnUntraced(function* (options: { readonly mayCreate: boolean }) {
   const { data } = yield* root
-  const both = yield* Option.isSome(data) ? openDirectory(data.value, options) : clients
-  if (yield* Effect.tryPromise({ try: async () => restoreChecks.get(both.txn.watch)?.(), catch: failureOf })) {
-    return yield* new CtlError({
-      message: "the restore of this database is not finished. Wait for it, or run it again"
-    })
-  }
+  const both = yield* Option.isSome(data) ? Effect.tap(openDirectory(data.value, options), refuseHalfRestored) : clients
   const rowStore: RowStore = { store: toolStore(both), isEmbedded: Option.isSome(data) }
   return { reads: both.txn.snapshot(), rowStore }
 })

@@ -112,6 +112,7 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
     "Garbage collection has deleted the versions that a watch (`too-old`), or a snapshot or transaction (`refused`) needs.",
   "history-restored":
     "The `since` of a watch or the `timestamp` of a snapshot is from before a restore, or from before a durable database dropped commits that it had not acknowledged. A running watch gets it if a store has gone back to an earlier state.",
+  "half-restored": "A restore of this database or keyspace is unfinished. Calls work again when it has finished.",
   "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
   "too-large":
     "A key, a value, a request or its reply exceeds a size limit of the stores, or a sort or a grouping exceeds its bound.",

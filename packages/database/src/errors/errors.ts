@@ -147,3 +147,5 @@ export const isOutsideRights = (error: unknown): boolean =>
  */
 export const explainMissingRight = (error: unknown, where: string, need: string): unknown =>
   isOutsideRights(error) ? errorIn(where, `${need}: ${messageOfThrown(error)}`, "denied", "missing-right") : error
+
+export const isHalfRestored = (error: unknown): boolean => error instanceof KvError && error.code === "half-restored"

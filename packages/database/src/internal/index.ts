@@ -1,7 +1,6 @@
 /** The entry point for the packages that create a database on top of a store. These names can change in any release. */
 
 export { type Changes, changesUnder } from "../background/changes.ts"
-export { isRestoring, refuseWhileRestoring } from "../background/isRestoring.ts"
 export { afterDeletes } from "../calls/rowsChanged.ts"
 export { packedKey, textsWith } from "../collections/keys/rowKeys.ts"
 export { loadIndexCheck } from "../collections/schemaChanges/loadIndexCheck.ts"

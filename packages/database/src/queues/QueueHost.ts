@@ -9,7 +9,7 @@ import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { OnEvent } from "../events/events.ts"
 import type { Transact } from "./queue.ts"
 import type { Repairs } from "./Repairs.ts"
-import type { RestoreGate } from "./RestoreGate.ts"
+import type { StoredQueues } from "./StoredQueues.ts"
 
 export interface QueueSnapshot {
   in<Value>(rows: Collection<QueueKey, Value, Value, never>): TableReader<QueueKey, Value, never>
@@ -21,7 +21,7 @@ export interface QueueHost {
   readonly shapes: Shapes
   readonly processName?: string | undefined
   readonly background: Background
-  readonly restoreGate: RestoreGate
+  readonly stored: StoredQueues
   readonly repairs: Repairs
   /**
    * Returns true if reads can lack the newest rows, as on a standby. A write is then expensive, because it must first

@@ -12,7 +12,6 @@
  */
 import { outsideTransaction } from "@reefkv/client/internal"
 import { type Locator, queueKeys } from "@reefkv/format/internal"
-import { refuseWhileRestoring } from "../background/isRestoring.ts"
 import { updateShape } from "../collections/shapes/storedShape.ts"
 import { errorIn } from "../errors/errors.ts"
 import { QueueRows } from "./QueueRows.ts"
@@ -101,7 +100,6 @@ export class Repairs {
   private async runNow(messages: Messages): Promise<void> {
     const { shapes, store } = this.host
     const { repairRows } = await this.load()
-    await refuseWhileRestoring(store, messages.name)
     await repairRows(this.host, messages)
     await updateShape(store, messages.name, ({ isRepaired }) => (isRepaired ? undefined : { isRepaired: true }))
     shapes.forget(messages.name)

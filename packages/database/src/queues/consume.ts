@@ -183,7 +183,7 @@ export const consume = <Input, Output>(
     let batch: Batch | undefined
     try {
       state.onChanges(await changes.collect())
-      if (!(await host.restoreGate.isOpen(name)))
+      if (!(await host.stored.mayHaveWork(name)))
         return { isPaused: false, nextMs: Number.POSITIVE_INFINITY, taken: [] }
       if (!hasStartedRepair) background.run(() => host.repairs.ensure(messages, stopped, failed))
       hasStartedRepair = true

@@ -140,7 +140,7 @@ export const sendOccurrences = async (
 
   while (!signal.aborted) {
     try {
-      const nextMs = (await host.restoreGate.isOpen(queue)) ? await step() : lookAgainMs
+      const nextMs = (await host.stored.mayHaveWork(queue)) ? await step() : lookAgainMs
       if (nextMs > 0) await alarm.wait(Math.min(nextMs, lookAgainMs))
     } catch (error) {
       reportFailure(host, `reading the schedules of ${queue}`, error)

@@ -1,6 +1,5 @@
 /** A consumer of 0.3 moved and deleted a message, copied its fields, and knew no other rows. These tests write as it did. */
 import { expect, test } from "bun:test"
-import { restoreChecks } from "@reefkv/client/internal"
 import { queueKeys, serialOf } from "@reefkv/format/internal"
 import { readShape, updateShape } from "../../src/collections/shapes/storedShape.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
@@ -327,15 +326,6 @@ test("a row that has become right since the scan is not corrected", async () => 
   }
   await world().process({}, { snapshot }).in(work).discard("unknown")
   expect(await rows()).toEqual(["dead", "dead:x"])
-})
-
-test("a queue is not repaired while its database is being restored", async () => {
-  await start().jobs.send("a")
-  await unmark()
-  const txnClient = { watch: () => {} }
-  restoreChecks.set(txnClient.watch, async () => true)
-  const outcome = await world().process({}, { txnClient }).in(work).discard("unknown").catch(String)
-  expect([outcome, await isMarked()]).toEqual([expect.stringContaining("is not finished"), false])
 })
 
 test("a consumer retries a repair that has failed", async () => {

@@ -15,12 +15,14 @@ import { shown } from "@reefkv/wire/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import { Effect, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
+import { changeFiles } from "../directory/fileErrors.ts"
 import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOf, type StorePart } from "../inProcess/StorePart.ts"
 import { ownedAlone, useDirectory } from "../sharing/open/directories.ts"
 import { historyMsDefault } from "../sharing/owner/RememberedHistory.ts"
+import { guestIds } from "../sharing/protocol/files.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
@@ -80,6 +82,10 @@ export interface GateAccess {
   readonly startLimitMs: number | undefined
   /** Clients whose writes bypass the gate, if this process owns the directory. Otherwise they are ordinary clients. */
   readonly ungatedClients: Effect.Effect<Clients, KvError, Scope.Scope>
+  /** Further ordinary clients. They serve a half-restored database, which the program's clients refuse. */
+  readonly ownClients: Effect.Effect<Clients, KvError, Scope.Scope>
+  /** False if no process but the owner has the directory open. */
+  readonly mayHaveGuests: Effect.Effect<boolean, KvError>
 }
 
 const gates = new WeakMap<EmbeddedStore, GateAccess>()
@@ -174,6 +180,10 @@ const openClient = Effect.fnUntraced(function* (
   })
   const first = access()
   const startLimitMs = first?.role === "owner" ? first.parts.at(-1)?.startLimitMs : undefined
-  gates.set(embedded, { gate, startLimitMs, ungatedClients })
+  const mayHaveGuests =
+    directory && engine.durable
+      ? changeFiles(`cannot read ${directory}`, () => guestIds(directory).length > 0)
+      : Effect.succeed(false)
+  gates.set(embedded, { gate, startLimitMs, ungatedClients, ownClients: clientsOf(parts, options), mayHaveGuests })
   return { ...(yield* clientsOf(parts, options)), embedded }
 })

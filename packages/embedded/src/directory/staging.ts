@@ -155,3 +155,30 @@ export const openStage = Effect.fnUntraced(function* (
     })
   }
 })
+
+/**
+ * Deletes the work of an unfinished restore, and returns whether there was any. Takes the restore lock until the scope
+ * closes.
+ */
+export const discardStage = Effect.fnUntraced(function* (directory: string, onWait: () => void) {
+  if (!hasStage(directory)) return false
+  yield* onFiles(directory, () =>
+    refuseForeignLinks(directory, (name) => [restoringFolder, restoredFolder].includes(name))
+  )
+  yield* lockForRestore(directory, onWait)
+  return yield* onFiles(directory, () => {
+    const [restoring, restored] = [join(directory, restoringFolder), join(directory, restoredFolder)]
+    // A database in `.restored` is complete, and some of its parts may be in place already.
+    if (existsSync(restored))
+      throw new Error("its restore has all data, and only has to move it. Run that restore again")
+    if (!existsSync(restoring)) return false
+    // Rename the database first, so that no restore resumes from a part of its files. `.restoring` goes last.
+    const aside = join(restoring, "discarded")
+    rmSync(aside, { recursive: true, force: true })
+    if (existsSync(join(restoring, databaseName))) renameFile(join(restoring, databaseName), aside)
+    syncDirectory(restoring)
+    rmSync(restoring, { recursive: true })
+    syncDirectory(directory)
+    return true
+  })
+})

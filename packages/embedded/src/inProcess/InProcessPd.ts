@@ -92,6 +92,7 @@ export const makeInProcessPd = (
     gcSafePoint: () => asked(scheduler.client.gcSafePoint),
     advanceGcSafePoint: (target) => asked(Effect.asVoid(scheduler.advanceGcSafePoint(target))),
     updateBackupState: (request) => asked(Effect.map(scheduler.updateBackupState(request), ({ records }) => records)),
+    isRestoring: scheduler.isRestoring,
     call: (method) =>
       Effect.fail(new KvError({ reason: "refused", message: `an embedded store has no ${method.name}` }))
   }

@@ -11,12 +11,13 @@ import type { KvError } from "../contract/KvError.ts"
 import { serversOf } from "../contract/Servers.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
 import { bothKinds, noTransactions, noWritesBesideWatch, onlyV2 } from "../keyForm/refusals.ts"
-import { hasRestoreMark, restoreChecks, schedulers } from "../pd/restoreCheck.ts"
+import { schedulers } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
 import { storeHas } from "../servers/abilities.ts"
 import { TxnClient, type TxnClientService } from "../txn/contract/TxnClient.ts"
+import { guardables } from "./guardRestores.ts"
 import { makeTxnClient } from "./makeTxnClient.ts"
 
 export interface Clients {
@@ -82,14 +83,9 @@ export const makeClients = Effect.fnUntraced(function* (
       usedWatch ||= !usedRaw
     }
   )
-  const run = Effect.runPromiseWith(yield* Effect.context<never>())
   const { keyspace } = parts.context
   const keyspaceId = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
   schedulers.set(txn.watch, { pd: parts.pd, keyspaceId })
-  restoreChecks.set(txn.watch, () => {
-    const deadlineMs = routing.runner.nowMs() + routing.settings.timeoutMs
-    return run(hasRestoreMark(parts.pd, keyspaceId, deadlineMs), routing.runOptions)
-  })
   // Count only a successful transaction as use, because a store without transactions refuses them, and raw calls must
   // still work.
   const onCommitted = (): void => {
@@ -98,6 +94,7 @@ export const makeClients = Effect.fnUntraced(function* (
   const raw = rawClientOver(routing, (storeId) =>
     usedWatch && sharesRegions() && !storeHas(routing, storeId, "rawWritesBesideFeed") ? noWritesBesideWatch : undefined
   )
+  for (const key of [raw.scan, txn.watch]) guardables.set(key, { routing, keyspaceId })
   if (!parts.sharesRegions) return { raw, txn }
   return {
     raw,

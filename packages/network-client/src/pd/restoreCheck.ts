@@ -7,13 +7,7 @@ import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
 
-/**
- * The restore check of each transactional client. The map's key is the client's `watch` function, because copies of the
- * client share it.
- */
-export const restoreChecks = new WeakMap<object, () => Promise<boolean>>()
-
-/** The scheduler and the keyspace of each transactional client, also keyed by its `watch` function. */
+/** The scheduler and the keyspace of each transactional client. The key is its `watch` function, which copies of the client share. */
 export const schedulers = new WeakMap<object, { readonly pd: PdClient; readonly keyspaceId: number | undefined }>()
 
 /**

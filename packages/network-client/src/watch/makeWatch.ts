@@ -116,6 +116,7 @@ export const makeWatch = Effect.fnUntraced(function* (
   const shared = new SharedWatchers({
     backlogBytesMax: settings.watchBytesMax,
     holds: parts.holds,
+    slot: routing.slot,
     start: (range, sinceTs, notify, positions) => {
       const watcher = new Watcher({ ...watcherParts, onLongWait, onUnordered: notify, positions }, range, sinceTs)
       parts.holds.add(watcher)
@@ -188,6 +189,8 @@ export const makeWatch = Effect.fnUntraced(function* (
       const now = yield* since === undefined
         ? parts.timestamps.takeForMoment(deadlineMs())
         : parts.timestamp(deadlineMs())
+      const { gate } = routing.slot
+      if (gate?.isOpen() === false) yield* gate.pass()
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)
       }

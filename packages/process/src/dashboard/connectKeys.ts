@@ -1,5 +1,7 @@
 /** Adapts the network client to the interface through which the dashboard reads and writes keys. */
+
 import { makeNetworkClient } from "@reefkv/client"
+import { guardRestores } from "@reefkv/client/internal"
 import type { ConnectKeys } from "@reefkv/server/dashboard"
 import { Effect, Stream } from "effect"
 import { changeQueue } from "../queues/changeQueue.ts"
@@ -9,7 +11,9 @@ const timeoutMs = 10_000
 
 export const connectKeys: ConnectKeys = ({ apiVersion, endpoint }) =>
   Effect.map(
-    makeNetworkClient({ endpoints: endpoint, apiVersion: apiVersion === "V2" ? "V2" : "V1", timeoutMs }),
+    makeNetworkClient({ endpoints: endpoint, apiVersion: apiVersion === "V2" ? "V2" : "V1", timeoutMs }).pipe(
+      Effect.tap((clients) => guardRestores(clients))
+    ),
     ({ raw, txn }) => ({
       collections: {
         ...collectionsOver(Effect.succeed(txn)),

@@ -1,8 +1,10 @@
 /** `dashboard <directory>`: the collections of an embedded database in a browser. */
+
 import { randomBytes } from "node:crypto"
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { KvError } from "@reefkv/client"
+import { guardRestores } from "@reefkv/client/internal"
 import { expandHome } from "@reefkv/disk/internal"
 import { makeToolClient } from "@reefkv/embedded/internal"
 import { serveDirectoryDashboard } from "@reefkv/server"
@@ -43,7 +45,7 @@ const clientsOf = Effect.fnUntraced(function* (directory: string) {
       message: `${directory} is not the directory of an embedded database`
     })
   }
-  return yield* makeToolClient(directory)
+  return yield* Effect.tap(makeToolClient(directory), (clients) => guardRestores(clients))
 })
 
 export const dashboardCommand = (files: DashboardOptions["files"]) =>

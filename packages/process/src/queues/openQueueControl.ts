@@ -4,13 +4,7 @@
  */
 
 import type { ByteStore } from "@reefkv/client/facade"
-import {
-  clusterLeaseMs,
-  embeddedLeaseMs,
-  makeDatabase,
-  makeWarn,
-  refuseWhileRestoring
-} from "@reefkv/database/internal"
+import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
 import { queue, unchecked } from "@reefkv/database/internal/api"
 
 /**
@@ -22,7 +16,6 @@ export const openQueueControl = async (
   name: string
 ) => {
   const definition = queue(name, { value: unchecked() })
-  await refuseWhileRestoring(store, name)
   const db = makeDatabase(store, { leaseMs: isEmbedded ? embeddedLeaseMs : clusterLeaseMs, onEvent: makeWarn() })
   const close = async (): Promise<void> => {
     // Close the store at the same time. `db.close` alone would wait for all batches of a `resendAll` that the user has

@@ -1,7 +1,6 @@
 /**
- * Detects a directory whose restore was interrupted, so that it is not mistaken for a complete database. If a user
- * began that restore, the directory opens only so that `db.restore` can continue. If `restoreIfEmpty` began
- * it, no user knows about it, so `open` refuses the directory.
+ * Makes `open` refuse a directory whose automatic restore was interrupted, because no user knows about that restore. If
+ * a user began the restore, the directory opens so that `db.restore` can continue, and the client refuses other calls.
  */
 
 import { runCall } from "@reefkv/client/internal"
@@ -24,13 +23,13 @@ interface Mark {
   readonly isAutomatic?: unknown
 }
 
-/** Describes the unfinished restore, if there is one. Closes the store before it rejects. */
+/** Closes the store before it rejects. */
 export const checkHalfRestored = async (
   store: { readonly embedded: EmbeddedStore; close(): Promise<void> },
   onEvent: OnEvent
-): Promise<string | undefined> => {
+): Promise<void> => {
   const read = store.embedded.parts.at(-1)?.pd.updateBackupState
-  if (read === undefined) return undefined
+  if (read === undefined) return
   const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [markName] })
   const reading = Effect.clockWith((clock) => read(request, Number(clock.monotonicTimeNanosUnsafe()) / 1e6 + answerMs))
   // Retry, because the owner of a shared directory may be exiting, and another process then takes over. If the read
@@ -40,7 +39,7 @@ export const checkHalfRestored = async (
     return []
   })
   const mark = records.find(({ name }) => name === markName)
-  if (mark === undefined) return undefined
+  if (mark === undefined) return
   const { from, isAutomatic } = JSON.parse(mark.text) as Mark
   const problem = `its restore from ${from} is not finished`
   if (isAutomatic === true) {
@@ -48,5 +47,4 @@ export const checkHalfRestored = async (
     const advice = "Let it finish, or repeat it with `reefkv ctl restore` or the option restoreIfEmpty"
     throw errorIn("open", `the database is incomplete: ${problem}. ${advice}`, "refused")
   }
-  return problem
 }

@@ -2,7 +2,6 @@ import { afterAll, expect, test } from "bun:test"
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
 import { collection, open, queue, unchecked } from "../../src/index.ts"
 import { advanceClock } from "../../src/testing.ts"
 
@@ -110,17 +109,18 @@ test("a half-restored directory refuses all calls but its restore", async () => 
     () => half.in(users).count(),
     () => half.in(users).put([2], { email: "eve@x.org" }),
     () => half.transaction((tx) => tx.in(users).get(1)),
-    () => half.snapshot(),
+    () => half.snapshot().in(users).get(1),
     () => half.add(["visits"], 1n),
     () => half.total(["visits"]),
     () => half.lock(["job"], { ttl: "5s" }, () => {}),
     () => half.deleteExpired(users),
     () => half.raw.get("k"),
     () => half.raw.put("k", "v"),
-    () => half.raw.scan().toArray(),
-    () => half.backup(newFolder()),
-    () => half.restore(other)
+    () => half.raw.scan().toArray()
   ]) {
+    await expect(Promise.try(call)).rejects.toMatchObject({ reason: "refused", code: "half-restored" })
+  }
+  for (const call of [() => half.backup(newFolder()), () => half.restore(other)]) {
     await expect(Promise.try(call)).rejects.toMatchObject({
       reason: "refused",
       message: expect.stringContaining(`its restore from ${backup} is not finished`)
@@ -129,12 +129,7 @@ test("a half-restored directory refuses all calls but its restore", async () => 
   await half.restore(backup)
   expect([await half.in(users).count(), await half.raw.get("k")]).toEqual([1, undefined])
   // A database that has not run the restore itself notices its end.
-  await awaitCondition("the end of the restore", () =>
-    beside
-      .in(users)
-      .count()
-      .catch(() => undefined)
-  )
+  expect(await beside.in(users).count()).toBe(1)
 })
 
 test("timestamps after a restore are above those of a backup whose clock was ahead", async () => {

@@ -263,13 +263,13 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
     ["queue", "pause", "mails"],
     ["import", "--txn", lines]
   ]) {
-    expect(await textAt(tikv.address, ...write)).toContain("half restored, and follows an archive")
+    expect(await textAt(tikv.address, ...write)).toContain("is half restored")
   }
   for (const write of [
     ["import", lines, "--collection", "rows"],
     ["check-indexes", "--repair"]
   ]) {
-    expect(await runAt(tikv.address, ...write)).toContain("the restore of this database is not finished")
+    expect(await runAt(tikv.address, ...write)).toContain("is half restored")
   }
   expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
   expect((await follower.ended)._tag).toBe("Success")

@@ -64,7 +64,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     to: "0"
   },
   { name: "a serial id is used again", rows: 12, in: "createRow", from: "storeLastId(txn, collection, id)" },
-  { name: "expiry runs during a restore", rows: 12, in: "deleteDue", from: "await isRestoring(store)", to: "false" },
+  { name: "expiry runs during a restore", rows: 12, in: "makeGate", from: "pd.isRestoring?.()", to: "false" },
   {
     name: "a search stores its index",
     rows: 12,

@@ -1,7 +1,9 @@
 /** ReefKV for the programs: an embedded store on virtual time, and an archive in memory. */
+
 import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { restoreAt } from "@reefkv/backup/internal"
-import { makeKv } from "@reefkv/client/internal"
+import { embeddedEndpoint, restoreAt } from "@reefkv/backup/internal"
+import { guardRestores, makeKv } from "@reefkv/client/internal"
+import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Random } from "effect"
 import type { Database, DatabaseTransaction } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -60,9 +62,13 @@ export const reefSide = async (): Promise<Side & AsyncDisposable> => {
         await using _visitor = start(store)
         await world.clock.pause(1_000)
       })
-      const { records } = store.endpoint
+      await world.run(guardRestores(store))
+      const endpoint = await world.run(
+        Effect.flatMap(gateOf(store.embedded).ownClients, (own) => embeddedEndpoint(own, store.embedded))
+      )
+      const { records } = endpoint
       const update: typeof records.update = (...args) => Effect.tap(records.update(...args), () => visit)
-      await world.run(restoreAt(archive, { ...store.endpoint, records: { ...records, update } }))
+      await world.run(restoreAt(archive, { ...endpoint, records: { ...records, update } }))
       db = start(store)
       return result
     },

@@ -1,6 +1,6 @@
 /**
- * Tracks in memory whether a restore into the cluster is unfinished, so that the status can report it without reading
- * the disk. A restore creates the record "restore" before its first write, and removes it after its last check.
+ * Tracks in memory whether a restore into the cluster is unfinished, so that the status and the calls of an embedded store
+ * need not read the disk. A restore creates the record "restore" before its first write, and removes it after its last check.
  */
 import { pdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"

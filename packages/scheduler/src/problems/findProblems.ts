@@ -63,7 +63,7 @@ function* findUnfinishedRestore(now: ClusterNow): Iterable<Problem> {
     yield problem(
       "half-restored",
       "a restore is not finished: a part of the data is missing",
-      "Keep applications away until it ends. If it was interrupted, run it again."
+      "If it was interrupted, run it again, or give it up with `reefkv ctl restore --abandon`."
     )
   }
 }

@@ -8,7 +8,7 @@
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import type { pdpb } from "@reefkv/wire"
 import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
-import { Context, Effect } from "effect"
+import { Context, Effect, Option, Schema } from "effect"
 
 export interface ClientGate {
   /** Returns the message for clients while the gate is closed, and undefined while it is open. */
@@ -27,3 +27,13 @@ export const throughGate = <A>(
   const why = header?.callerId === RESTORE_CALLER_ID ? undefined : gate.whyClosed()
   return why === undefined ? lookup : Effect.fail(schedulerError("unavailable", why))
 }
+
+const isAutomatic = Schema.is(Schema.Struct({ isAutomatic: Schema.Literal(true) }))
+const parseJson = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Unknown))
+
+/**
+ * Lists the names of records without the mark of the restore that has closed the gate. A client that saw the mark would
+ * refuse its calls, instead of waiting at the gate.
+ */
+export const withoutOwnMark = (records: ReadonlyArray<pdpb.BackupRecord>): Array<pdpb.BackupRecord> =>
+  records.filter(({ text }) => !Option.exists(parseJson(text), isAutomatic)).map(({ name }) => ({ name, text: "" }))

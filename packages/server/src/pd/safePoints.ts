@@ -7,6 +7,7 @@ import type { Binding } from "@reefkv/grpc"
 import { idOfKeyspace, nullKeyspaceId, schedulerError } from "@reefkv/scheduler"
 import { keyspacepb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
+import { withoutOwnMark } from "./ClientGate.ts"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
 export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
@@ -28,13 +29,15 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
         }))
       )
     ),
-    pdUnary(
-      pd,
-      methods.UpdateBackupState,
-      (request) =>
-        scheduler.updateBackupState?.(request) ??
-        Effect.fail(schedulerError("refused", "this scheduler keeps no state of backups"))
-    ),
+    pdUnary(pd, methods.UpdateBackupState, (request) => {
+      const update = scheduler.updateBackupState
+      if (update === undefined)
+        return Effect.fail(schedulerError("refused", "this scheduler keeps no state of backups"))
+      if (!request.namesOnly || pd.gate.whyClosed() === undefined) return update(request)
+      return Effect.map(update({ ...request, namesOnly: false }), ({ records }) => ({
+        records: withoutOwnMark(records)
+      }))
+    }),
     pdUnary(pd, methods.GetGCState, (request) =>
       Effect.gen(function* () {
         const gcState = yield* scheduler.getGcState(request.keyspaceScope)

@@ -1,3 +1,4 @@
+import { withoutOwnMark } from "../../src/pd/ClientGate.ts"
 import { expect, test } from "bun:test"
 import { pdpb, services } from "@reefkv/wire"
 import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
@@ -34,4 +35,11 @@ test("a closed gate refuses lookups by key to all clients but the restore, until
     },
     { gate: { whyClosed: () => why } }
   )
+})
+
+test("a closed gate hides only the mark of its own restore, so that clients wait instead of refusing", () => {
+  const mark = (isAutomatic: boolean) => ({ name: "restore", text: JSON.stringify({ from: "a", isAutomatic }) })
+  const fence = { name: "restorer", text: "1/2" }
+  expect(withoutOwnMark([mark(true), fence])).toEqual([{ name: "restorer", text: "" }])
+  expect(withoutOwnMark([mark(false)])).toEqual([{ name: "restore", text: "" }])
 })

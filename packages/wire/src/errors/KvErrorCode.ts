@@ -4,6 +4,7 @@
 export type KvErrorCode =
   | "history-collected"
   | "history-restored"
+  | "half-restored"
   | "range-deleted"
   | "too-large"
   | "too-many-calls"

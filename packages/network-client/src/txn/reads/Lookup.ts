@@ -101,9 +101,13 @@ export const lookedUpIn = (
 }
 
 /** Runs a lookup synchronously. Returns undefined if the store is in another process, or has declined the lookup. */
-export const lookUpNow = ({ cache, codec, stores }: Routing, lookup: Lookup, at: ReadPoint): LookedUp | undefined => {
+export const lookUpNow = (
+  { cache, codec, slot, stores }: Routing,
+  lookup: Lookup,
+  at: ReadPoint
+): LookedUp | undefined => {
   const { readNow } = stores
-  if (readNow === undefined) return undefined
+  if (readNow === undefined || slot.gate?.isOpen() === false) return undefined
   const { page } = lookup
   const anywhere = codec.api === "V2" ? inV2 : inV1
   const region =

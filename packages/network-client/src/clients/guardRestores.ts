@@ -1,0 +1,45 @@
+/** Gives a program's or a tool's clients the gate that refuses a half-restored database: see RestoreGate.ts. */
+import { Effect } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import { hasRestoreMark } from "../pd/restoreCheck.ts"
+import type { RawClientService } from "../raw/RawClient.ts"
+import type { Routing } from "../routing/makeRouting.ts"
+import { RestoreGate } from "../routing/RestoreGate.ts"
+import type { TxnClientService } from "../txn/contract/TxnClient.ts"
+
+interface Guardable {
+  readonly routing: Routing
+  readonly keyspaceId: number | undefined
+}
+
+/** The keys are a raw client's `scan` and a transactional client's `watch`, because copies of a client share them. */
+export const guardables = new WeakMap<object, Guardable>()
+
+const firstAnswerMs = 10_000
+
+const makeGate = ({ keyspaceId, routing: { fork, pd, runner, settings } }: Guardable): RestoreGate => {
+  let hasStores = pd.updateBackupState !== undefined
+  const readMark = Effect.gen(function* () {
+    const deadlineMs = runner.nowMs() + Math.max(settings.timeoutMs, firstAnswerMs)
+    // A cluster without stores has no data, and it is not yet known whether it keeps the mark as ReefKV or as TiKV does.
+    hasStores ||= (yield* pd.allStores(deadlineMs)).length > 0
+    return hasStores && (yield* hasRestoreMark(pd, keyspaceId, deadlineMs))
+  })
+  return new RestoreGate({ clock: runner.clock, fork, knownMark: () => pd.isRestoring?.(), readMark })
+}
+
+/**
+ * Installs the gate, and waits up to `waitMs` for its first check. Returns the refusal that a call would get now, if
+ * any. The clients can be two halves of different connections or stores. The mark is that of `txn`.
+ */
+export const guardRestores = (
+  { raw, txn }: { readonly raw: RawClientService; readonly txn: TxnClientService },
+  waitMs = firstAnswerMs
+): Effect.Effect<KvError | undefined> =>
+  Effect.suspend(() => {
+    const [ofRaw, ofTxn] = [guardables.get(raw.scan), guardables.get(txn.watch)]
+    if (ofRaw === undefined || ofTxn === undefined) return Effect.die("these clients were not made by makeClients")
+    const gate = ofTxn.routing.slot.gate ?? makeGate(ofTxn)
+    for (const { routing } of [ofRaw, ofTxn]) routing.slot.gate = gate
+    return Effect.match(gate.pass(waitMs), { onFailure: (refusal) => refusal, onSuccess: () => undefined })
+  })
