@@ -3,6 +3,7 @@
  *
  * - if the log continues no base, as at the first start and after a gap;
  * - if a restored database cannot build on the newest base;
+ * - if a store cannot tell whether its history was lost, so that the log may lack commits (docs/feed-history.md);
  * - if the log has grown larger than the last base, because a restore would then spend most of its time on the log;
  * - once a day. If the log has no changes, only the checksums of the base are computed first, and it is uploaded only
  *   if they differ. They can differ because of etcd's keys, which the log does not cover.
@@ -88,6 +89,9 @@ export class BaseSchedule {
   private readonly parts: WriterParts
   private readonly log: LogAppender
   private isForced = false
+  /** A base up to this timestamp may be followed by a log that lacks commits. */
+  private doubtTs = 0n
+  private doubtedBaseTs: bigint | undefined
   private finished: Finished | undefined
   private notBeforeMs = 0
   /** The problem of the last base or raw copy, if it failed because the database is damaged. */
@@ -168,9 +172,32 @@ export class BaseSchedule {
     return this.rawKeys !== undefined && !this.isForced
   }
 
+  private get isInDoubt(): boolean {
+    return (this.log.currentBase?.timestamp ?? this.doubtTs + 1n) <= this.doubtTs
+  }
+
+  /** Makes a base after `ts` due. Until then the log continues, because its history is usually whole. */
+  doubtUntil(ts: bigint): void {
+    this.doubtTs = ts
+    this.hasNews = true
+  }
+
+  /** Records a doubt in the database, so that the next writer takes the base if this one stops first. */
+  readonly saveDoubt = Effect.fnUntraced({ self: this }, function* () {
+    const { currentBase, last } = this.log
+    if (!this.isInDoubt || currentBase === undefined || currentBase.timestamp === this.doubtedBaseTs) return
+    const { endpoint, state } = this.parts
+    yield* state.retrying(
+      "log",
+      endpoint.records.set(damagedBaseName(last.log), String(currentBase.timestamp)),
+      isFinal
+    )
+    this.doubtedBaseTs = currentBase.timestamp
+  })
+
   /** True if the flush need not wait for a new base or raw copy. */
   hasBaseFor(flush: Flush): boolean {
-    return this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
+    return !this.isInDoubt && this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
   }
 
   /** Fails the flushes that need a base or a raw copy while the database is too damaged for one. */
@@ -194,7 +221,7 @@ export class BaseSchedule {
     this.rawKeys = new RawKeys(endpoint, manifest, entry)
     state.hasUnsentRawKeys = false
     // Trigger another round if a waiting flush needs the raw keys to be compared with this new base.
-    this.hasNews ||= [...state.flushes].some((flush) => !this.hasBaseFor(flush))
+    this.hasNews ||= this.isInDoubt || [...state.flushes].some((flush) => !this.hasBaseFor(flush))
     const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text.replace(/\.$/, "")}`).join("")
     const sumOf = (field: "items" | "bytes") => manifest.files.reduce((sum, file) => sum + file[field], 0)
     const what = `${entry.raw === undefined ? "a base" : "a raw copy"} of ${plural(sumOf("items"), "key")}`
@@ -233,7 +260,7 @@ export class BaseSchedule {
   private needAt(nowMs: number): Need | undefined {
     const { baseLogBytes, currentBase, last } = this.log
     if (nowMs < this.notBeforeMs) return undefined
-    if (currentBase === undefined || this.isForced || this.rawKeys === undefined) return {}
+    if (currentBase === undefined || this.isForced || this.isInDoubt || this.rawKeys === undefined) return {}
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
     const grown = last.logBytes - baseLogBytes
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}

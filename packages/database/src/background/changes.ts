@@ -3,7 +3,7 @@
  * may have been interrupted.
  */
 import type { ByteStore } from "@reefkv/client/facade"
-import { onUnordered } from "@reefkv/client/internal"
+import { needsKnownHistory, onUnordered } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
 import { KvError } from "../errors/errors.ts"
 import { Alarm } from "../time/Alarm.ts"
@@ -49,7 +49,7 @@ export const watch = async (
       const since = given ?? (await store.snapshot().timestamp())
       const changes = store.watch({
         ...keys,
-        ...{ [onUnordered]: (change?: Notice) => notify(change ?? "gap") },
+        ...{ [onUnordered]: (change?: Notice) => notify(change ?? "gap"), [needsKnownHistory]: true },
         since,
         signal
       })

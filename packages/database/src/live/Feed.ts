@@ -6,8 +6,9 @@
  * have received changes that are newer than the snapshot. So the feed keeps the recent changes while any query is
  * running, and checks each new subscription against them.
  */
+
 import type { ByteStore, Change } from "@reefkv/client/facade"
-import { pagesInBackground } from "@reefkv/client/internal"
+import { needsKnownHistory, pagesInBackground } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
@@ -91,7 +92,12 @@ export class Feed {
   }
 
   private async follow(since: bigint): Promise<void> {
-    const watch = this.host.store.watch({ ...this.range, since, signal: this.closing.signal })
+    const watch = this.host.store.watch({
+      ...this.range,
+      ...{ [needsKnownHistory]: true },
+      since,
+      signal: this.closing.signal
+    })
     for await (const page of pagesInBackground(watch)) this.onChanges(page)
   }
 

@@ -24,6 +24,8 @@ export interface StreamHistory {
   hasServed?: boolean
   hasEnded?: boolean
   isUnproven?: boolean
+  /** True if a store has answered "unknown" for a position from this stream. TiKV sends no positions. */
+  isUnknown?: boolean
   /** Shared by the successive streams to one store, as long as only refused tokens end them. */
   readonly chain?: { isBroken?: boolean }
   /** Set if a refused token has ended the stream. It is `required` if a scan relies on the stream's continuation. */
@@ -47,6 +49,8 @@ export class SpanHistories {
   wasInterrupted = false
   /** True if an unproven stream has ended. See `CommitFeed.hasLostStore`. */
   isInDoubt = false
+  /** See `CommitFeed.unknownHistories`. */
+  unknownHistories = 0
   /** The positions of each span, in key order. Their ranges are disjoint parts of the span. */
   private readonly positions = new WeakMap<Span, ReadonlyArray<ReadPosition>>()
   private readonly chains = new Map<StoreId, { isBroken?: boolean }>()
@@ -94,17 +98,25 @@ export class SpanHistories {
 
   /**
    * Records that a store has accepted the span. `isKept` is true if the store has proved all positions in the request.
+   * Returns false if the span has a position that is not proved.
    */
-  onAccepted(span: Span, stream: StreamHistory, position: metapb.LogPosition | undefined, isKept: boolean): void {
+  onAccepted(span: Span, stream: StreamHistory, position: metapb.LogPosition | undefined, isKept: boolean): boolean {
     stream.hasServed = true
+    let isProved = true
     for (const [i, earlier] of this.of([span]).entries()) {
       // A position in the same term from another stream proves nothing. A virtual machine that is restored together
       // with its memory continues its term, and can reach the same index again.
       const mayBeResumed =
         !isSameChain(earlier.stream, stream) && position !== undefined && isSameTerm(earlier.position, position)
-      if (!isKept || i >= positionsMax || mayBeResumed) this.distrust(earlier.stream)
+      if (!isKept || i >= positionsMax || mayBeResumed) {
+        isProved = false
+        earlier.stream.isUnknown = true
+        if (earlier.stream.hasEnded) this.unknownHistories++
+        this.distrust(earlier.stream)
+      }
     }
     this.onPosition(span, stream, position)
+    return isProved
   }
 
   onPosition(span: Span, stream: StreamHistory, position: metapb.LogPosition | undefined): void {
@@ -138,6 +150,7 @@ export class SpanHistories {
     if (stream.chain !== undefined) stream.chain.isBroken = true
     if (stream.hasServed) this.wasInterrupted = true
     if (stream.isUnproven) this.isInDoubt = true
+    if (stream.isUnknown) this.unknownHistories++
   }
 
   private distrust(stream: StreamHistory): void {

@@ -20,6 +20,8 @@ export class WatchReader implements Holder {
   isParked = false
   /** The log positions of the Watcher that the parked reader has left. Its next Watcher has the stores check them. */
   positions: ReadonlyArray<ReadPosition> = []
+  /** See `needsKnownHistory` in makeWatch.ts. */
+  needsKnownHistory = false
   backlogBytes = 0
   failure: KvError | undefined
   /** The callback that wakes the program. It is only set while the program waits for changes. */

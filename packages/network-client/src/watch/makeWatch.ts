@@ -57,8 +57,14 @@ export const withOwnSince = new WeakSet<WatchOptions>()
  * callback is called as soon as a commit arrives. The change itself follows with the next resolved timestamp.
  */
 export const onUnordered = Symbol("onUnordered")
-interface Unordered {
+/**
+ * The key of an internal option for a reader that can cheaply read its keys again. Its watch also fails with
+ * `history-restored` if a store cannot tell whether history was lost, which happens in healthy clusters too.
+ */
+export const needsKnownHistory = Symbol("needsKnownHistory")
+interface InternalOptions {
   readonly [onUnordered]?: OnUnordered
+  readonly [needsKnownHistory]?: boolean
 }
 
 const changeOf = ({ key, revision, type, value }: OrderedRow): Change => ({ type, key, value, revision })
@@ -117,8 +123,8 @@ export const makeWatch = Effect.fnUntraced(function* (
     backlogBytesMax: settings.watchBytesMax,
     holds: parts.holds,
     slot: routing.slot,
-    start: (range, sinceTs, notify, positions) => {
-      const watcher = new Watcher({ ...watcherParts, onLongWait, onUnordered: notify, positions }, range, sinceTs)
+    start: (range, sinceTs, own) => {
+      const watcher = new Watcher({ ...watcherParts, onLongWait, ...own }, range, sinceTs)
       parts.holds.add(watcher)
       monitor.add(watcher)
       return watcher
@@ -178,7 +184,7 @@ export const makeWatch = Effect.fnUntraced(function* (
     if (isOverLimit(problem)) return yield* invalidArgument(`watch: the prefix is longer than a key can be: ${problem}`)
   })
 
-  const start = (options: WatchOptions & Unordered): Effect.Effect<WatchReader, KvError, Scope.Scope> =>
+  const start = (options: WatchOptions & InternalOptions): Effect.Effect<WatchReader, KvError, Scope.Scope> =>
     Effect.gen(function* () {
       const { range, since } = yield* runner.started(() =>
         Effect.succeed({ range: rangeOf(options), since: sinceOf(options) })
@@ -197,7 +203,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       if (since !== undefined && !withOwnSince.has(options)) yield* history.check("watch", since, deadlineMs())
       if (options.prefix !== undefined) yield* checkPrefix(range.start, now)
       return yield* Effect.acquireRelease(
-        Effect.sync(() => shared.add(range, since ?? now, options[onUnordered])),
+        Effect.sync(() => shared.add(range, since ?? now, options[onUnordered], options[needsKnownHistory])),
         (added) => Effect.sync(() => shared.remove(added))
       )
     })

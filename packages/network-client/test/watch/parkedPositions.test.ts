@@ -11,8 +11,8 @@ const resume = (positions) => {
   const shared = new SharedWatchers({
     backlogBytesMax: 1,
     holds: new Set(),
-    start: (_range, sinceTs, _onUnordered, given) => {
-      started.push(given)
+    start: (_range, sinceTs, given) => {
+      started.push(given.positions)
       const pages = started.length === 1 ? [[row]] : []
       return { positions, takenTs: sinceTs, isServed: true, hasEnded: false, take: () => pages.pop() }
     },

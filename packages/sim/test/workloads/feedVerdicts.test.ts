@@ -1,5 +1,7 @@
 /** What feeds are told after restarts, and after a return to an older copy: docs/feed-history.md. */
+
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import { needsKnownHistory } from "@reefkv/network-client/internal"
 import { Trace, World } from "@reefkv/sim-world/internal"
 import { Effect, Stream } from "effect"
 import { segmentsMax } from "../../../core/src/raftstore/disk/lineage.ts"
@@ -33,8 +35,18 @@ const start = (stores: number) => {
   }
   write("a", "z")
   const follower = new FeedFollower(run, "follower", { watchBytesMax: 1_000 })
+  // The watch of a live query, a consumer or a lock.
+  const rereading = { code: undefined }
+  follower.process.run(
+    "a watch that needs a known history",
+    (client) => Stream.runDrain(client.watch({ [needsKnownHistory]: true })),
+    ({ failure }) => {
+      rereading.code = failure?.code
+    }
+  )
   follower.catchUp()
   return {
+    rereading,
     s,
     t,
     write,
@@ -60,7 +72,9 @@ const start = (stores: number) => {
     verdict: () => {
       follower.catchUp()
       expect(follower.feed.wasInterrupted()).toBe(true)
-      return follower.feed.hasLostStore() ? "unknown" : "kept"
+      const isUnknown = follower.feed.hasLostStore()
+      expect(follower.feed.unknownHistories() > 0).toBe(isUnknown)
+      return isUnknown ? "unknown" : "kept"
     },
     expectLoss: () => {
       const copies = [follower.watched, follower.fed]
@@ -97,15 +111,15 @@ test("a store that got a split's child by a snapshot proves a position of the pa
   expect(verdict()).toBe("kept")
 })
 
-test("a position that is older than the lineage is unknown, and fails no watch", () => {
-  const { s, unseen, write, verdict } = start(1)
+test("a position that is older than the lineage is unknown, and fails no plain watch", () => {
+  const { s, rereading, unseen, write, verdict } = start(1)
   unseen(() => {
     for (let i = 0; i < segmentsMax; i++) {
       s.restartAll()
       write("a")
     }
   })
-  expect(verdict()).toBe("unknown")
+  expect([verdict(), rereading.code]).toEqual(["unknown", "history-restored"])
 })
 
 test.each([
@@ -132,7 +146,7 @@ test.each([
   ["and restarts", true],
   ["and keeps running", false]
 ])("a copy that commits below the feed's checkpoint %s is unknown", (_, restarts) => {
-  const { s, t, copy, follower, unseen, write } = start(1)
+  const { s, t, copy, follower, rereading, unseen, write } = start(1)
   // The copy runs first, but the feed returns with the checkpoint that the original would have reached meanwhile.
   unseen(() => {
     copy()()
@@ -145,16 +159,17 @@ test.each([
     if (restarts) s.restartAll()
   })
   s.until("the feed is in doubt", () => follower.feed.hasLostStore())
+  s.until("the live query reads again", () => rereading.code === "history-restored")
   expect([follower.watched.failure, follower.fed.failure]).toEqual([undefined, undefined])
 })
 
 test("a restarted store that has committed only above the feed's checkpoint has kept its history", () => {
-  const { s, unseen, verdict, write } = start(1)
+  const { s, rereading, unseen, verdict, write } = start(1)
   unseen(() => {
     s.restartAll()
     write("b")
   })
-  expect(verdict()).toBe("kept")
+  expect([verdict(), rereading.code]).toEqual(["kept", undefined])
 })
 
 test("an older copy from before a split has lost the commits of the child", () => {
