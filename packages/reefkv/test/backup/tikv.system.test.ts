@@ -50,7 +50,7 @@ test("under PD the status works, and each command works or names why it cannot",
     `label ${store} zone=a`,
     "collections",
     "versions a",
-    "gc"
+    "gc --keep-minutes 10"
   ]) {
     expect({ line, printed: await runAt(tikv.address, ...line.split(" ")) }).toEqual({
       line,

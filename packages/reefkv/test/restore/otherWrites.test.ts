@@ -1,4 +1,5 @@
 /** A write during a restore must reach the archive that the restored database continues. */
+
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { restoreAt } from "@reefkv/backup/internal"
@@ -7,6 +8,7 @@ import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import { trackOwnWrites } from "../../../backup/src/endpoint/ownWrites.ts"
 import { decodeRestored } from "../../../backup/src/writer/takeover.ts"
+import { makeDatabase } from "../../../database/src/database/Database.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { scratch } from "../salvage/support.ts"
 import { useVirtualTime } from "../virtualTime.ts"
@@ -34,10 +36,12 @@ test.each([
   }
   {
     await using db = await open(directory, quiet)
+    // Like a program of the previous release, this one does not refuse a half-restored database.
+    await using other = makeDatabase(await openByteStore({ directory }), { ...quiet, leaseMs: 100 })
     let writing: Promise<unknown> | undefined
     const onProgress = ({ step }) => {
       if (step !== "log" || what === "nothing") return
-      writing ??= what === "a row" ? db.in(rows).put("during", 1) : db.raw.put("during", "1")
+      writing ??= what === "a row" ? other.in(rows).put("during", 1) : other.raw.put("during", "1")
     }
     await db.restore(to, { onProgress })
     await writing
