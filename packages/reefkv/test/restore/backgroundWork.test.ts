@@ -26,7 +26,10 @@ test("expiry, fills, consumers and schedules wait for the end of a restore", asy
 
   const { records } = await world.run(embeddedEndpoint(world, world))
   await world.run(records.set("restore", JSON.stringify({ from: "a backup" })))
-  const restorer = world.process({}, makeKv(own, async () => {}))
+  const restorer = world.process(
+    {},
+    makeKv(own, async () => {})
+  )
   await restorer.in(plain).put([1], { email: "a" }, { ttl: "1s" })
   await restorer.add(["visits"], 1n, { ttl: "1s" })
   await restorer.in(mails).send("sent")

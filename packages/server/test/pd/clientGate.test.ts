@@ -1,7 +1,7 @@
-import { withoutOwnMark } from "../../src/pd/ClientGate.ts"
 import { expect, test } from "bun:test"
 import { pdpb, services } from "@reefkv/wire"
 import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
+import { withoutOwnMark } from "../../src/pd/ClientGate.ts"
 import { header, withPd } from "./rawClient.ts"
 
 const PD = services.PD.methods
