@@ -15,6 +15,7 @@ test.each([
   ["ctl --data d export --prefix ''", "--prefix is empty"],
   ["REEFKV_PD= ctl --data d scan", "REEFKV_PD is empty"],
   ["ctl --data d --keyspace k scan", "--keyspace is for a cluster"],
+  ["ctl --data d --pd 127.0.0.1:24200 scan", "--pd is for a cluster"],
   ["ctl --data d backup verify a --since b", "--since cannot be used with backup verify"],
   ["ctl --data d backup a --s3-region r", "--s3-region is for s3://"]
 ])(
