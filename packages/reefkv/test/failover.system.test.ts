@@ -1,7 +1,9 @@
 /** The client does not repeat a raw write whose answer was lost. Tools and adapters must survive a killed leader anyway. */
+
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { connect as connectBytes } from "@reefkv/client"
 import { awaitCondition, awaitReplicated, leaderOf, regionsOf, startCluster } from "@reefkv/process/testing"
 import { Effect, Exit, Scope } from "effect"
 import { Keyv } from "keyv"
@@ -33,13 +35,15 @@ test("a restore, an import, ctl put and the adapters go on when the leader is ki
   }
   await awaitReplicated(cluster.stores)
   await using db = await connect(pd)
+  // A database would refuse to read during the restore.
+  await using bytes = await connectBytes(pd)
 
   /** Kills the leader once `ctl` has stored a first key, and checks that all keys are there at the end. */
   const killDuring = async (prefix: string, ...command: ReadonlyArray<string>) => {
     const leader = await leaderOf(cluster.stores, (await regionsOf(cluster.stores[0]))[0].id)
     let hasEnded = false
     const running = runAt(pd, ...command).finally(() => (hasEnded = true))
-    while (!hasEnded && (await db.raw.scan({ prefix, limit: 1 }).toArray()).length === 0);
+    while (!hasEnded && (await bytes.scan({ prefix, limit: 1 }).toArray()).length === 0);
     expect(hasEnded).toBe(false)
     await leader.kill()
     expect(await running).toEqual(expect.arrayContaining([expect.stringContaining("30,000 keys")]))
