@@ -11,6 +11,14 @@ import { Effect, Schema } from "effect"
  */
 const addressVariable = "REEFKV_PD"
 
+/** Credentials in the environment belong to the cluster whose address is replaced. This cluster has no TLS. */
+const credentialVariables = ["REEFKV_CA", "REEFKV_CERT", "REEFKV_KEY", "REEFKV_TOKEN"]
+
+const environmentFor = (address: string) => ({
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !credentialVariables.includes(name))),
+  [addressVariable]: address
+})
+
 /** The command has exited with a failure. The message is empty, because the command has printed its own error. */
 class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandFailed", {
   message: Schema.String,
@@ -26,7 +34,7 @@ export const runWithCluster = Effect.fnUntraced(function* (command: ReadonlyArra
   // This `spawn` also runs batch files such as `npm` on Windows, through cmd.exe. It throws for an argument that
   // cmd.exe would alter.
   const child = yield* Effect.try({
-    try: () => spawn(program, args, { stdio: "inherit", env: { ...process.env, [addressVariable]: address } }),
+    try: () => spawn(program, args, { stdio: "inherit", env: environmentFor(address) }),
     catch: (cause) => new StartError({ message: `${program} cannot be started: ${String(cause)}` })
   })
   const ended = new Promise<void>((resolve) => {

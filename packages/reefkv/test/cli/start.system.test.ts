@@ -64,3 +64,10 @@ test.skipIf(!hasIpv6)(
   },
   120_000
 )
+
+test("ctl reaches the cluster of start, although the environment has the credentials of another", async () => {
+  const command = [...commandOf(main), "start", "--stores", "1", "--", ...commandOf(main), "ctl", "put", "a", "1"]
+  const env = { ...process.env, REEFKV_CA: "a", REEFKV_CERT: "b", REEFKV_KEY: "c", REEFKV_TOKEN: "d" }
+  await using child = Bun.spawn(command, { env })
+  expect([await child.stdout.text(), await child.exited]).toEqual(["stored\n", 0])
+}, 120_000)

@@ -72,6 +72,8 @@ test(
     guide.turnTo("monitoring.md")
     expect(await guide.read("Health checks")).toEqual(["ready\n"])
     expect(await guide.read("Traces")).toEqual(["", ""])
+    // That variable is for the nodes' machines, and the next pages run on the operator's.
+    await guide.runCommands("export -n REEFKV_TRACING_ENDPOINT")
     guide.turnTo("space.md")
     expect(await guide.read("Delete old versions at once")).toEqual([expect.stringContaining("the safe point is ")])
     guide.turnTo("backup.md")

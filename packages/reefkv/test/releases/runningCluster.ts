@@ -96,9 +96,11 @@ export const startRelease = async () => {
   return {
     ...{ expectAllWrites, folder, hostOf, schedulerOf, serves, start, startOld, stopWriters, untilWell },
     /** Starts `app` on each machine. Stores get one scheduler. */
-    begin: async (app: "store" | "node" = "store") => {
+    begin: async (app: "store" | "node" = "store", extraOf = (_machine) => ({})) => {
       const scheduler = app === "store" ? [startOld("scheduler", 1)] : []
-      await Promise.all([...scheduler, ...machines.map((machine) => startOld(app, machine))].map(serves))
+      await Promise.all(
+        [...scheduler, ...machines.map((machine) => startOld(app, machine, extraOf(machine)))].map(serves)
+      )
       const clients = [connect, (await import(join(old, "packages/client/src/index.ts"))).connect]
       for (const [caller, open] of clients.entries()) {
         // A process of the sources can take long to start on a busy machine.
