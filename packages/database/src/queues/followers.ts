@@ -87,10 +87,9 @@ export const admit = async (
   if (hasSuccessor || claim.earlier?.some((serial) => isSame(serial, sender))) return { type: "drop" }
   // The job has called `done` before `again`, and a send has taken the id in between.
   await remove(rows, follower)
-  // A started message no longer shows whether it was kept during the job, so both run.
-  if (!isUnstarted(holder)) return follow
-  // Its `keepId` holds, unless it was kept during the job: `again` before `done` would have replaced it too.
-  if (claim.keepMs !== undefined && holder[1].followsAtMs === undefined) return { type: "drop" }
+  // `keepId` protects that message, unless it was kept during the job: `again` before `done` would have replaced it too.
+  const isReserved = claim.keepMs !== undefined && holder[1].followsAtMs === undefined
+  if (isReserved || !isUnstarted(holder)) return follow
   await remove(rows, holder)
   return { type: "add" }
 }

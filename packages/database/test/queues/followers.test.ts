@@ -327,7 +327,7 @@ const successors = {
 }
 
 test.each(Object.keys(successors))(
-  "a successor by %s does not replace a waiting message with keepId that was sent after done",
+  "a successor by %s follows a waiting message with keepId that was sent after done, and the id stays reserved",
   async (how) => {
     const worker = start()
     const log = []
@@ -346,9 +346,27 @@ test.each(Object.keys(successors))(
     await pause(20_000)
     await jobs.send("duplicate", { id: "x", keepId: "1d" })
     await pause(60_000)
-    expect(log).toEqual(["first", "reserved"])
+    expect(log).toEqual(["first", "reserved", "successor"])
   }
 )
+
+test("again after done follows a kept message with keepId that has started and postponed itself", async () => {
+  const { db, jobs } = start()
+  const log = []
+  const handle = async (job) => {
+    log.push(job.value)
+    if (job.value === "second" && log.length === 2) return job.postpone("10s")
+    if (job.value !== "first") return
+    await pause(200)
+    await db.transaction(job.done)
+    await pause(2_000)
+    await job.again("next")
+  }
+  jobs.consume(handle, { concurrency: 5 })
+  await sendDuring({}, { keepId: "1d" })
+  await pause(60_000)
+  expect(log).toEqual(["first", "second", "second", "next"])
+})
 
 test.each(Object.keys(agains))("a successor replaces a kept message with keepId: %s", async (how) => {
   const worker = start()
