@@ -1,5 +1,6 @@
 /** Outside a transaction, a list's `update` and `patch` change all rows or none, unless they get `batchSize`. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { readSetBounds } from "../../../../network-client/src/txn/reads/ReadSet.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { rewrittenRowsMax } from "../../../src/collections/lists/changeList.ts"
@@ -53,6 +54,21 @@ test("new rows above 64 MiB are refused, and fit into batches", async () => {
     expect.stringContaining("Lower batchSize")
   ])
   expect(await all().patch(fields, { batchSize: 1 })).toBe(13)
+})
+
+test("an update that reads too much for its commit names batchSize, and each refusal names it once", async () => {
+  await fill(rewrittenRowsMax + 1)
+  const { readsMax } = readSetBounds
+  readSetBounds.readsMax = 20
+  try {
+    const found = (limit) => db.in(rows).by("n", 0, { limit })
+    const errors = [await failure(found(100).patch({ hits: 1 })), await failure(all().patch({ hits: 1 }))]
+    expect(errors[0].message).toContain("read too much")
+    for (const { code, message } of errors) expect([code, message.match(/batchSize/g).length]).toEqual(["too-large", 1])
+    expect(await found(100).patch({ hits: 1 }, { batchSize: 5 })).toBe(100)
+  } finally {
+    readSetBounds.readsMax = readsMax
+  }
 })
 
 test("a list at the limit commits beside steady writers of its rows, and loses none of their writes", async () => {
