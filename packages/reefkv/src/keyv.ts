@@ -39,8 +39,8 @@ export interface KeyvStore {
  * `a::b`. If several Keyv 5 namespaces share one adapter, `clear` rejects, because it cannot know which namespace is
  * meant.
  */
-export const keyvStore = (db: Database, given: KeyvStoreOptions = {}): KeyvStore => {
-  const options = isOfCallback("keyvStore", 1, [given]) ? {} : given
+export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): KeyvStore => {
+  const [options = {}] = isOfCallback("keyvStore", [db], rest) ? [] : rest
   checkOptions("keyvStore", options, ["collection"])
   checkSet("keyvStore", options, { collection: 'leave it out to use the collection "keyv"' })
   const { collection: name = "keyv" } = options

@@ -180,6 +180,8 @@ const internal = ["allowTimeFor", "getNow", "hold", "leadMs", "limitCommit", "pa
 
 /** These methods of a table take the parts of a key as separate arguments, so an index alone counts as a part. */
 const takeParts = ["delete", "expiresIn", "get"]
+/** A number after the argument of these methods may be a limit or a time, so an index alone is refused. */
+const refuseIndex = ["clear", "list", "resend", "scan"]
 
 /** The ways to call a method as a callback, by the number of its parameters. Each returns the method's result. */
 const asCallback = [
@@ -251,7 +253,8 @@ describe.each(Object.keys(subjects))("%s", (subject) => {
       // Some calls fail for another cause, such as `flushBackup` without a backup.
       const expected = await call((method, ...all) => method(...all))
       const isOfKey = subject.startsWith("table") && takeParts.includes(name)
-      const ways = (asCallback[args.length] ?? []).slice(0, isOfKey ? 3 : undefined)
+      const all = asCallback[args.length] ?? []
+      const ways = isOfKey ? all.slice(0, 3) : refuseIndex.includes(name) ? all.toSpliced(3, 2) : [...all]
       if (takeAnything.includes(name)) {
         ways.push((method) => Promise.resolve(name === "stop" ? { task: {} } : ada).then(method))
       }

@@ -264,12 +264,20 @@ test("methods work as callbacks", async () => {
   expect(await Promise.all(["k"].map(raw.snapshot().get))).toEqual([undefined])
   await Promise.all([users].map(db.indexed))
   expect(await Promise.all([ada, ada].map(table.list().patch))).toEqual([1, 1])
-  expect(await Promise.all(Array.from([ada], table.list().patch))).toEqual([1])
   await raw.transaction((txn) => new Map([["v", "m"]]).forEach(txn.put))
   await table.update([1], () => ada, { ttl: undefined })
   await Promise.all([":memory:"].map(open).map(closed))
-  await Promise.all(Array.from([":memory:"], open).map(closed))
   expect(await [db].map(keyvStore)[0].has("k")).toBe(false)
+})
+
+test("a number that may be a limit is refused, whatever calls came before", async () => {
+  const refusal = "If the method is a callback, wrap it in an arrow function"
+  for (const limit of [0, 1, 2, 1, 0]) {
+    expect(() => table.list({}, limit)).toThrow(refusal)
+    await expect(table.clear({}, limit)).rejects.toThrow(refusal)
+  }
+  expect(() => Array.from([{}], table.list)).toThrow(refusal)
+  expect(await table.list().values()).toEqual([ada])
 })
 
 test("an option without a value is accepted where it chooses nothing", async () => {

@@ -54,19 +54,21 @@ const isMeantForListener = (where: string, first: unknown): boolean | undefined 
 }
 
 /**
- * The calls whose second argument is a limit or a time in other libraries, each with the highest index that it can get
- * next as a callback. `Array.from` and iterators count up from 0, so a higher number is not an index.
+ * The calls whose second argument is a limit or a time in other libraries. Ignoring it would give a wrong result, and it
+ * cannot be told from the index that `Array.from` passes to a callback. So these calls refuse both.
  */
-const nextIndexes = new Map(
-  ["clear", "keyvStore", "list", "open", "patch", "resend", "scan", "update"].map((where) => [where, 0])
-)
+const limited: ReadonlySet<string> = new Set([
+  "clear",
+  "keyvStore",
+  "list",
+  "open",
+  "patch",
+  "resend",
+  "scan",
+  "update"
+])
 
-const isIndex = (where: string, value: unknown): boolean => {
-  if (typeof value !== "number") return false
-  const next = nextIndexes.get(where)
-  if (value === next) nextIndexes.set(where, next + 1)
-  return next === undefined || (value >= 0 && value <= next)
-}
+const isIndex = (where: string, value: unknown): boolean => typeof value === "number" && !limited.has(where)
 
 /** Returns whether `all` has `value` at `key`, as in a callback of `map` or `forEach`. An undefined value is unknown. */
 const isOfIteration = (value: unknown, key: unknown, all: unknown): boolean => {
