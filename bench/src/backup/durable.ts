@@ -16,7 +16,7 @@ const value = "x".repeat(256)
 const notes = collection("notes", { key: [Number], value: unchecked<string>() })
 
 const onEvent: OpenOptions["onEvent"] = (event) => {
-  if (event.type === "backup-stalled" || event.type === "backup-incomplete") console.error(event.message)
+  if (event.type === "backup-stalled") console.error(event.message)
 }
 
 let nextId = 0

@@ -6,7 +6,7 @@ import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
 import { withFinalAdvice } from "@reefkv/engine/internal"
 import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith, watchReplication } from "@reefkv/process"
-import { BackupSecrets, explainingVanished, OnBackupIncomplete, type Watch } from "@reefkv/process/internal"
+import { BackupSecrets, explainingVanished, type Watch } from "@reefkv/process/internal"
 import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
@@ -77,9 +77,6 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
   }, Effect.scoped)
   return yield* explainingVanished(values.node.dataDir, serve, ["scheduler", "store"]).pipe(
     Effect.provideService(BackupSecrets, backupSecrets),
-    Effect.provideService(OnBackupIncomplete, (message) =>
-      Effect.sync(() => send({ type: "backup-incomplete", message }))
-    ),
     Effect.provide(layerLogTo(values.log.level, makeLogSender()))
   )
 })
@@ -107,7 +104,8 @@ port.on("message", (message: ToNode) => {
 fiber.addObserver((exit) => {
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) return send({ type: "ended" })
   const error = Cause.squash(exit.cause)
-  const isExpected = Cause.hasFails(exit.cause) || Predicate.isTagged(error, "EngineError")
+  const isExpected =
+    Cause.hasFails(exit.cause) || ["EngineError", "KvError"].some((tag) => Predicate.isTagged(error, tag))
   const message = isExpected ? withFinalAdvice(messageOf(error), error) : Cause.pretty(exit.cause)
   send({ type: "ended", failure: { reason: reasonOf(error), code: codeOf(error), message } })
 })

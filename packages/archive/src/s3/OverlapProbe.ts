@@ -96,7 +96,7 @@ export class OverlapProbe implements OverlapCheck {
 
   warning(): string | undefined {
     if (this.verdict !== "failed") return undefined
-    return `${this.bucket.settings.name} ${finding}. The backup continues, but a takeover by another writer can damage it. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
+    return `${this.bucket.settings.name} ${finding}. A takeover by another writer can therefore damage the backup. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
   }
 
   /**

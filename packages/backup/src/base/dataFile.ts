@@ -13,6 +13,8 @@ import type { Pages } from "../common/pages.ts"
 import { compressedPieces, plainPieces } from "./compressedFile.ts"
 
 const magic = Buffer.from("REEFKV-1")
+/** The checksum of a data file before its first item. */
+export const emptyFileCrc = crc32(magic, 0)
 /** The minimum number of bytes that are read from a file for one page, except for the last page. */
 const pageBytesMin = 1024 * 1024
 

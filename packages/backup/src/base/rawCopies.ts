@@ -1,8 +1,7 @@
 /**
- * The change log of a continuous backup contains neither raw keys nor etcd's keys. When raw keys change, the writer
- * therefore adds a *raw copy* to the current base (the latest full backup). A raw copy is a backup of only these kinds
- * of keys, in a subfolder of the base. A restore to a later time uses it instead of the base's own files of these
- * kinds.
+ * Reads the *raw copies* in archives of releases up to 0.13, whose log has no raw writes. A raw copy is a backup of only
+ * the raw keys and etcd's keys, in a subfolder of a base. A restore to a later time uses it instead of the base's own
+ * files of these kinds.
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect } from "effect"

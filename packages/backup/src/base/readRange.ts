@@ -32,6 +32,8 @@ export interface Earlier {
   readonly mark: Mark
   /** The timestamp of the earlier backup, or 0n if GC may have deleted versions since then. */
   readonly timestamp: bigint
+  /** See `BlockSince.wantsRawChanges`. */
+  readonly wantsRawChanges?: boolean
 }
 
 const markOf = ({ mark }: Block): Mark | undefined =>
@@ -63,7 +65,7 @@ export const readRange = Effect.fnUntraced(function* (
   earlier: Earlier | undefined
 ): Effect.fn.Return<RangeReading, KvError> {
   const since = earlier && {
-    timestamp: earlier.timestamp,
+    ...earlier,
     mark: backuppb.RegionMark.create({
       regionId: earlier.mark.region,
       regionEpoch: metapb.RegionEpoch.create(earlier.mark),

@@ -120,7 +120,7 @@ export const checkTarget = Effect.fnUntraced(function* (
   }
 })
 
-const noPlaceText = (kind: DataKind): string =>
+export const noPlaceText = (kind: DataKind): string =>
   kind === "etcd"
     ? "the backup's keys of etcd's API. Only a cluster takes them, in a restore without --keyspace."
     : `the backup's raw keys in the column family ${kind.replace("raw-", "")}. Only a cluster with API version dual, v1 or v1ttl takes them.`

@@ -1,13 +1,14 @@
 /**
- * Implements `db.flushBackup()` for TiKV's PD, which does not run backups itself. The caller stores a record with a
+ * Implements `db.flushBackup()` for TiKV's PD, which does not run backups itself, and for keyspaces other than
+ * `DEFAULT`. The caller stores a record with a
  * unique name, and waits until `ctl backup --follow` has removed it. That command removes only the records that it
  * listed before it began a successful flush. Its archive therefore has every commit that preceded the call.
  */
 import { KvError } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
+import { type BackupReport, omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { BackupRecords } from "./BackupRecords.ts"
-import type { PdReports } from "./pdReports.ts"
 import { answerDeadline } from "./schedulerCalls.ts"
 
 const answerCheckMs = 100
@@ -24,9 +25,20 @@ const prefixOf = (keyspace = "DEFAULT"): string => `flush/${keyspace}/`
 
 const refused = (cause: string) => new KvError({ reason: "refused", message: `flushBackup: ${cause}` })
 
-export const requestFlush = Effect.fnUntraced(function* (pd: PdClient, { all, records }: PdReports, keyspace?: string) {
+export const requestFlush = Effect.fnUntraced(function* (
+  pd: PdClient,
+  {
+    all,
+    records
+  }: { readonly all: Effect.Effect<ReadonlyArray<BackupReport>, KvError>; readonly records: BackupRecords },
+  keyspace?: string
+) {
   const reports = yield* all
   if (reports.length === 0) return yield* refused("the cluster has no continuous backup: run `ctl backup --follow`")
+  if (reportsOfKeyspace(reports, keyspace).length === 0) {
+    const { advice, text } = omittedKeyspace(keyspace)
+    return yield* refused(`${text}. ${advice}`)
+  }
   const name = prefixOf(keyspace) + (yield* Effect.flatMap(answerDeadline, pd.timestamp))
   yield* records.set(name, "requested")
   const answered = Effect.gen(function* () {
@@ -34,8 +46,8 @@ export const requestFlush = Effect.fnUntraced(function* (pd: PdClient, { all, re
   })
   const giveUp = Effect.fnUntraced(function* () {
     yield* records.set(name, undefined)
-    const problem = (yield* all).find((report) => report.problem !== undefined)?.problem
-    const cause = problem ?? "`ctl backup --follow` is behind, or follows another keyspace"
+    const problem = reportsOfKeyspace(yield* all, keyspace).find((report) => report.problem !== undefined)?.problem
+    const cause = problem ?? "`ctl backup --follow` is behind"
     return yield* refused(`the changes were not sent within ${waitMsMax / 1_000} s: ${cause}`)
   })
   return yield* Effect.timeoutOrElse(answered, { duration: waitMsMax, orElse: giveUp })

@@ -3,7 +3,7 @@
  * then needs to stop only for the last round.
  *
  * 1. `followRestore` checks the target, opens the journal, and restores a base backup. It then runs rounds, each of
- *    which applies the log up to its end and any newer copy of the raw keys.
+ *    which applies the log up to its end and the changes of the raw keys.
  * 2. `finishFollowing`, in another command, fences the first command. It runs one last round, restores etcd's keys,
  *    raises the timestamps, and removes the journal.
  *
@@ -27,6 +27,7 @@ import { restoredOf } from "../replay/Restored.ts"
 import { findJournal, type OpenJournal, openJournal } from "../replay/RestoreJournal.ts"
 import { progressOfStep, waiting } from "../replay/RestoreProgress.ts"
 import { replayLog } from "../replay/replayLog.ts"
+import { hasRawChanges } from "../replay/replayRawChanges.ts"
 import { endRestore, jobsDefault } from "../replay/restoreAt.ts"
 import {
   baseOf,
@@ -150,7 +151,7 @@ const advance = Effect.fnUntraced(function* (
     yield* replayFrom(wanted.base)
     yield* replay(wanted.base)
   }
-  if (journal.current().rawAt === rawAtOf(wanted)) return
+  if (journal.current().rawAt === rawAtOf(wanted) && !hasRawChanges(wanted)) return
   yield* checkedBase(wanted, target)
   yield* journal.change((so) => ({ ...so, rawAt: 0n }))
   // With API version V1 the archive has no raw keys, and a raw scan would return the rows of the transactions.

@@ -4,9 +4,12 @@
  *   length of the head (4 bytes) │ head, as JSON │ changes
  *
  *   a change:  commit timestamp (8) │ length of the key (4) │ length of the value (4), all ones for a delete │ key │ value
+ *
+ * A block of raw changes is stored as a change with the timestamp 0. Its key is the kind, and its value has the items.
  */
 
 import { Effect, Result, Schema } from "effect"
+import { DataKind } from "../common/Kind.ts"
 import { seal } from "./envelope.ts"
 import { Holder } from "./Holder.ts"
 
@@ -28,6 +31,8 @@ const BaseEntry = Schema.Struct({
   items: Schema.Int,
   /** The `ranMs` of the log object that added the base to the catalog. */
   ranMs: Schema.optionalKey(Schema.Int),
+  /** The `rawBytes` of the log when the base began. */
+  rawBytes: Schema.optionalKey(Schema.Int),
   /** The timestamps of the base's raw copies, oldest first (base/rawCopies.ts). */
   raw: Schema.optionalKey(Schema.Array(Timestamp)),
   /** Set if a gap follows the base: the log continues the base only up to `timestamp`, and `reason` says why. */
@@ -63,6 +68,10 @@ const Head = Schema.Struct({
   to: Timestamp,
   /** The total size of the changes in this object and all earlier objects. */
   logBytes: Schema.Int,
+  /** The `to` of the newest object with changes of raw keys. Absent until the log has such an object. */
+  rawTs: Schema.optionalKey(Timestamp),
+  /** Like `logBytes`, for the changes of raw keys. */
+  rawBytes: Schema.optionalKey(Schema.Int),
   /** `logBytes` when the newest base began. */
   baseLogBytes: Schema.Int,
   /**
@@ -99,10 +108,23 @@ export interface LogChange {
   readonly value: Uint8Array | undefined
 }
 
+/** New values and deletes of raw keys, encoded like the items of a data file. */
+export interface RawBlock {
+  readonly kind: DataKind
+  readonly items: Uint8Array
+}
+
 export interface LogObject extends LogHead {
   /** In the order of their commit timestamps. */
   readonly changes: ReadonlyArray<LogChange>
+  /** They take effect at the timestamp `to`. */
+  readonly rawChanges: ReadonlyArray<RawBlock>
 }
+
+export const rawBytesOf = (blocks: ReadonlyArray<RawBlock>): number =>
+  blocks.reduce((sum, { items }) => sum + items.length, 0)
+
+const asChange = ({ items, kind }: RawBlock): LogChange => ({ commitTs: 0n, key: Buffer.from(kind), value: items })
 
 export const encodedBytesOf = ({ key, value }: LogChange): number => changeHeadBytes + key.length + (value?.length ?? 0)
 
@@ -110,7 +132,12 @@ const headText = Schema.fromJsonString(Head)
 const encodeHead = Schema.encodeSync(headText)
 const decodeHead = Schema.decodeUnknownResult(headText)
 
-export const encodeContent = (fields: HeadFields, changes: ReadonlyArray<LogChange>): Uint8Array => {
+export const encodeContent = (
+  fields: HeadFields,
+  commits: ReadonlyArray<LogChange>,
+  rawChanges: ReadonlyArray<RawBlock> = []
+): Uint8Array => {
+  const changes = commits.concat(rawChanges.map(asChange))
   const head = new TextEncoder().encode(encodeHead(fields))
   let at = headOffset + head.length
   let end = at
@@ -135,9 +162,13 @@ export const encodeContent = (fields: HeadFields, changes: ReadonlyArray<LogChan
 
 export const encodeLogObject = (
   fields: HeadFields,
-  changes: ReadonlyArray<LogChange>
+  changes: ReadonlyArray<LogChange>,
+  rawChanges: ReadonlyArray<RawBlock> = []
 ): Effect.Effect<{ readonly head: LogHead; readonly bytes: Uint8Array }> =>
-  Effect.map(seal(encodeContent(fields, changes)), ({ bytes, sha256 }) => ({ head: { ...fields, sha256 }, bytes }))
+  Effect.map(
+    seal(encodeContent(fields, changes, rawChanges), { hasRawChanges: fields.rawTs !== undefined }),
+    ({ bytes, sha256 }) => ({ head: { ...fields, sha256 }, bytes })
+  )
 
 /**
  * Decodes an object's content. The keys and values of the result are views of `bytes`. A failure is a text that
@@ -150,14 +181,17 @@ export const decodeContent = (bytes: Uint8Array, sha256: string): Result.Result<
   const head = decodeHead(new TextDecoder().decode(bytes.subarray(headOffset, at)))
   if (Result.isFailure(head)) return Result.fail("is damaged: its header is not valid")
   const changes: Array<LogChange> = []
+  const rawChanges: Array<RawBlock> = []
   while (at + changeHeadBytes <= end) {
     const commitTs = view.getBigUint64(at)
     const keyEnd = at + changeHeadBytes + view.getUint32(at + 8)
     const valueBytes = view.getUint32(at + 12)
     const key = bytes.subarray(at + changeHeadBytes, keyEnd)
     at = valueBytes === deleted ? keyEnd : keyEnd + valueBytes
-    changes.push({ commitTs, key, value: valueBytes === deleted ? undefined : bytes.subarray(keyEnd, at) })
+    const kind = commitTs === 0n ? DataKind.literals.find((name) => Buffer.from(name).equals(key)) : undefined
+    if (kind !== undefined) rawChanges.push({ kind, items: bytes.subarray(keyEnd, at) })
+    else changes.push({ commitTs, key, value: valueBytes === deleted ? undefined : bytes.subarray(keyEnd, at) })
   }
   if (at !== end) return Result.fail("is damaged: its last change is not complete")
-  return Result.succeed({ ...head.success, sha256, changes })
+  return Result.succeed({ ...head.success, sha256, changes, rawChanges })
 }

@@ -37,7 +37,7 @@ export const readTimeline = Effect.fnUntraced(function* (archive: Archive) {
 })
 
 const withCatalog = Effect.fnUntraced(function* (archive: Archive, object: LogObject) {
-  const { changes: _, ...last } = object
+  const { changes: _, rawChanges: _raw, ...last } = object
   const named = last.catalogAt === last.number ? object : yield* readLogObject(archive, last.catalogAt)
   const { catalog, log } = named
   if (catalog === undefined || log !== last.log) {
@@ -57,7 +57,7 @@ const withCatalogCopy = Effect.fnUntraced(function* (
   object: LogObject,
   damage: ArchiveError | BackupError
 ) {
-  const { changes: _, ...last } = object
+  const { changes: _, rawChanges: _raw, ...last } = object
   const number = last.catalogAt + 1
   if (number > last.number) return yield* damage
   const next =

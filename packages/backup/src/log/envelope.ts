@@ -13,7 +13,8 @@ import { Effect, Option, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { compress, expand } from "../common/frames.ts"
 
-const format = 2
+/** Format 3 is for a log with changes of raw keys, which a reader of format 2 would lose. */
+const formatMax = 3
 const magic = 0x524b564c
 const labelOffset = 8
 export const checksumBytes = 32
@@ -26,8 +27,8 @@ const labelIn = Schema.decodeUnknownOption(
   Schema.fromJsonString(Schema.Struct({ format: Schema.Int, bytes: Schema.optionalKey(Schema.Int) }))
 )
 
-export const seal = Effect.fnUntraced(function* (content: Uint8Array) {
-  const label = JSON.stringify({ format, bytes: content.length })
+export const seal = Effect.fnUntraced(function* (content: Uint8Array, { hasRawChanges = false } = {}) {
+  const label = JSON.stringify({ format: hasRawChanges ? 3 : 2, bytes: content.length })
   const start = Buffer.alloc(labelOffset + label.length)
   start.writeUInt32BE(magic, 0)
   start.writeUInt32BE(label.length, 4)
@@ -60,7 +61,7 @@ export const readSealedIfPresent = Effect.fnUntraced(function* (archive: Archive
   const at = labelOffset + view.getUint32(4)
   const label = Option.getOrUndefined(labelIn(new TextDecoder().decode(bytes.subarray(labelOffset, at))))
   if (label?.format === 1) return { content: bytes.subarray(4, end), sha256 }
-  if (label !== undefined && label.format > format) {
+  if (label !== undefined && label.format > formatMax) {
     const { message } = fail(`has format ${label.format}, which only a later release of ReefKV reads`)
     return yield* new ArchiveError({ reason: "unsupported", message })
   }

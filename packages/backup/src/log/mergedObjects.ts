@@ -49,14 +49,15 @@ export const findMerged = (archive: Archive, { first, last }: NumberRange) =>
   )
 
 export const encodeMerged = (objects: ReadonlyArray<LogObject>): Effect.Effect<Uint8Array> => {
-  const parts = objects.flatMap(({ changes, sha256, ...fields }) => {
-    const content = encodeContent(fields, changes)
+  const parts = objects.flatMap(({ changes, rawChanges, sha256, ...fields }) => {
+    const content = encodeContent(fields, changes, rawChanges)
     const head = Buffer.alloc(entryHeadBytes)
     head.write(sha256, "hex")
     head.writeUInt32BE(content.length, checksumBytes)
     return [head, content]
   })
-  return Effect.map(seal(Buffer.concat(parts)), ({ bytes }) => bytes)
+  const hasRawChanges = objects.some(({ rawTs }) => rawTs !== undefined)
+  return Effect.map(seal(Buffer.concat(parts), { hasRawChanges }), ({ bytes }) => bytes)
 }
 
 /** Reads a merged object. Fails unless it contains exactly the log objects that its name states. */

@@ -121,7 +121,7 @@ export const readSingleObject = Effect.fnUntraced(function* (archive: Archive, n
 
 /**
  * Reads a log object from its own file, or else from the merged object that contains it. To read many objects in order,
- * use replay/LogReader.ts.
+ * use log/LogReader.ts.
  */
 export const readLogObject = (archive: Archive, number: number): Effect.Effect<LogObject, BackupError | ArchiveError> =>
   Effect.catchIf(

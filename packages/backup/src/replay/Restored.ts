@@ -5,6 +5,7 @@ import { isRaw } from "../common/Kind.ts"
 import { plural } from "../common/units.ts"
 import { dateOf } from "../log/calendar.ts"
 import { timeText } from "../log/Timeline.ts"
+import { hasRawChanges } from "./replayRawChanges.ts"
 import { rawAtOf, type Source } from "./Source.ts"
 
 export interface Restored {
@@ -21,9 +22,9 @@ export interface Restored {
   /** The timestamp of the base, and the number of changes that were applied to it. */
   readonly baseTimestamp: bigint
   readonly changes: number
-  /** The timestamp of the raw keys and of etcd's keys. */
+  /** The timestamp of the base or raw copy from which the raw keys and etcd's keys were taken. */
   readonly rawTimestamp: bigint
-  /** The dates of `timestamp`, `rawTimestamp` and `completeUntil`, in Unix milliseconds. */
+  /** The dates of `timestamp`, of the raw keys and of `completeUntil`, in Unix milliseconds. */
   readonly dates: { readonly at: number; readonly rawKeysAt: number; readonly completeUntil: number }
   /** Each text names data that is not restored. */
   readonly leftOut: ReadonlyArray<string>
@@ -46,15 +47,19 @@ export const restoredOf = (
   const { last } = timeline
   const dates = {
     at: dateOf(last, target),
-    rawKeysAt: dateOf(last, rawTimestamp),
+    rawKeysAt: dateOf(last, hasRawChanges(source) ? target : rawTimestamp),
     completeUntil: dateOf(last, completeUntil)
   }
   const { files } = manifest
   const { end, timestamp: baseTimestamp } = base
-  // Add the note about raw keys even if the base has none, because raw keys may have been written after the base.
+  const hasEtcdKeys = files.some(({ kind }) => kind === "etcd")
+  // A log without changes of raw keys may be from a release that did not log them.
   const rawKeys = files.reduce((sum, { items, kind }) => sum + (isRaw(kind) ? items : 0), 0)
-  const what = files.some(({ kind }) => kind === "etcd") ? "Raw keys and the keys of etcd's API" : "Raw keys"
-  const asOfBase = `${what} are as of ${timeText(dates.rawKeysAt)}, because the log has only transactions. That copy has ${plural(rawKeys, "raw key")}.`
+  const copied = timeText(dateOf(last, rawAtOf(source)))
+  const asOfBase = [
+    ...(last.rawTs === undefined && rawKeys > 0 ? [`The raw keys are from the copy of ${copied}.`] : []),
+    ...(hasEtcdKeys ? [`The keys of etcd's API are as of ${copied}, because the log does not have them.`] : [])
+  ]
   const isBeforeGap = end?.timestamp === target && timeline.bases.every(({ timestamp }) => timestamp <= target)
   const gap = `Later changes are missing: the archive ends in a gap, because ${end?.reason}, and no base was completed afterwards.`
   const afterwards = lacksLaterObject
@@ -70,7 +75,7 @@ export const restoredOf = (
     ...(isBeforeGap ? [gap] : []),
     ...detours,
     complete,
-    asOfBase,
+    ...asOfBase,
     ...leftOut.map((text) => `Left out: ${text}`)
   ]
   return {

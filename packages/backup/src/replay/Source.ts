@@ -7,24 +7,17 @@ import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { rawCopyPrefix, rawTimestampOf, rawTimestampsOf, readRawCopy } from "../base/rawCopies.ts"
-import {
-  type Base,
-  checkBase,
-  damageError,
-  findDamagedFiles,
-  neededFiles,
-  readBase,
-  withFiles
-} from "../base/readBase.ts"
+import { type Base, checkBase, damageError, findDamagedFiles, neededFiles, withFiles } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { objectError } from "../log/envelope.ts"
 import { findTimeline, isDamage } from "../log/findTimeline.ts"
-import type { BaseEntry, LogChange, LogHead, LogObject } from "../log/LogObject.ts"
+import type { LogChange, LogHead, LogObject } from "../log/LogObject.ts"
+import { openLogReader, type ReadError } from "../log/LogReader.ts"
+import { readAnnouncedBase } from "../log/readAnnouncedBase.ts"
 import { logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, type RestorePlan, restorableOf, restorableText, type Timeline } from "../log/Timeline.ts"
 import { type Damage, restorableDespite } from "./damage.ts"
-import { openLogReader, type ReadError } from "./LogReader.ts"
 import { type OnProgress, progressOfStep } from "./RestoreProgress.ts"
 import { skipDamage } from "./skipDamage.ts"
 
@@ -99,20 +92,10 @@ const explained = ({ archive, base }: Source, damage: Damage) =>
 const inBase = <A>(source: Source, read: Effect.Effect<A, ReadError>) =>
   Effect.catch(read, explained(source, { bases: [source.base.timestamp], objects: [] }))
 
-/** Reads the manifest of a base. Fails unless its checksum matches the base's entry in the log's catalog. */
-export const readAnnouncedBase = Effect.fnUntraced(function* (archive: Archive, entry: BaseEntry) {
-  const base = yield* readBase(within(archive, basePrefix(entry.timestamp)))
-  if (base[0].sha256 === entry.sha256) return base
-  return yield* new BackupError({
-    code: "damaged",
-    message: `${base[0].archive.name} is not the base that the log names: it was replaced, perhaps by that of another database`
-  })
-})
-
 export const rawAtOf = ({ base, rawAt, target }: Source): bigint => rawAt ?? rawTimestampOf(base, target)
 
 /**
- * Returns the files of the source's raw keys and etcd keys, which the log does not cover. `own` is the source's base,
+ * Returns the files of the source's raw keys and etcd keys, without the changes in the log. `own` is the source's base,
  * if the caller has already read it.
  */
 export const readRawKeys = Effect.fnUntraced(function* (source: Source, own?: Base) {
@@ -150,6 +133,7 @@ export const checkBaseOf = (source: Source, base: Base, onProgress: OnProgress) 
   inBase(source, checkBase(neededFiles(base), progressOfStep("check-base", onProgress)))
 
 export interface Visited {
+  readonly object: LogObject
   /** The changes of one object that the restore applies, in the order of their commits. */
   readonly changes: ReadonlyArray<LogChange>
   /** The number of the log object that contains `changes`. */
@@ -206,7 +190,7 @@ export const walkLog = Effect.fnUntraced(function* <E>(
     before = object
     const changes = object.changes.filter(({ commitTs }) => commitTs > after && commitTs <= target)
     if (object.to > reached) reached = object.to
-    yield* visit({ changes, number, next: reached < target ? number + 1 : undefined })
+    yield* visit({ object, changes, number, next: reached < target ? number + 1 : undefined })
     count += changes.length
     const done = reached < target ? physicalMsOf(reached) - physicalMsOf(base.timestamp) : total
     step.onProgress?.({ step: step.name, done, total, note: plural(count, "change") })

@@ -12,8 +12,8 @@ import { rawTimestampsOf } from "../base/rawCopies.ts"
 import { findDamagedFiles, neededFiles } from "../base/readBase.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
+import { openLogReader } from "../log/LogReader.ts"
 import { endOf } from "../log/Timeline.ts"
-import { openLogReader } from "./LogReader.ts"
 import { DamagedSource, rawAtOf, readRawKeys, type Source, sentences } from "./Source.ts"
 
 /**

@@ -6,10 +6,10 @@ import type { Archive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { isDamage } from "../common/BackupError.ts"
-import { type BaseEntry, encodedBytesOf, type LogHead, type LogObject } from "../log/LogObject.ts"
+import { type BaseEntry, encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "../log/LogObject.ts"
+import type { NextObject, ReadError } from "../log/LogReader.ts"
 import { readLogObject } from "../log/readLog.ts"
 import type { Timeline } from "../log/Timeline.ts"
-import type { NextObject, ReadError } from "./LogReader.ts"
 
 export const skippedMax = 100
 
@@ -32,10 +32,11 @@ export const readIfIntact = (archive: Archive, number: number) =>
   ifIntact(withArchiveRetries(readLogObject(archive, number)))
 
 /**
- * True if the log objects between `before` and `after` contained no changes, judged by the running total `logBytes`.
+ * True if the log objects between `before` and `after` contained no changes, judged by the running totals.
  */
-export const isEmptyBetween = (before: Pick<LogHead, "log" | "logBytes">, after: LogObject): boolean =>
+export const isEmptyBetween = (before: Pick<LogHead, "log" | "logBytes" | "rawBytes">, after: LogObject): boolean =>
   before.log === after.log &&
+  (before.rawBytes ?? 0) === (after.rawBytes ?? 0) - rawBytesOf(after.rawChanges) &&
   before.logBytes === after.changes.reduce((bytes, change) => bytes - encodedBytesOf(change), after.logBytes)
 
 /**

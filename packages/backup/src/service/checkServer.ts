@@ -2,10 +2,18 @@
  * Tests in the background whether the archive's server keeps overlapping conditional writes apart
  * (`OverlapCheck.checkExisting`). A slow or failing check thus delays no write of the backup.
  */
-import type { Archive, OverlapCheck } from "@reefkv/archive/internal"
+import { type Archive, ArchiveError, type OverlapCheck } from "@reefkv/archive/internal"
 import { Clock, Deferred, Effect, Fiber, Latch } from "effect"
 
 const pollMs = 100
+
+/** Fails if the server is known to have failed the check. The fence of a durable database depends on what it tests. */
+export const refuseUnsafe = (check: OverlapCheck): Effect.Effect<void, ArchiveError> =>
+  Effect.suspend(() => {
+    const warning = check.warning()
+    if (warning === undefined) return Effect.void
+    return Effect.fail(new ArchiveError({ reason: "unsupported", message: `durable is refused, because ${warning}` }))
+  })
 
 /**
  * Starts the check. It waits until `isAccepted` returns true, which means that the database writes or follows the
@@ -14,7 +22,8 @@ const pollMs = 100
 export const checkServer = Effect.fnUntraced(function* (
   archive: Archive,
   isAccepted: () => boolean,
-  onWarning: (message: string) => void
+  onWarning: (message: string) => void,
+  { isDurable = false } = {}
 ) {
   const { overlapCheck } = archive
   if (overlapCheck === undefined)
@@ -64,9 +73,10 @@ export const checkServer = Effect.fnUntraced(function* (
     },
     warning: () => overlapCheck.warning()
   }
+  const create: Archive["create"] = (...given) => Effect.andThen(refuseUnsafe(overlapCheck), archive.create(...given))
   return {
     /** The archive to give to the writer. Its check of a new archive can be cut short with `shortenNew`. */
-    archive: { ...archive, overlapCheck: ofWriter },
+    archive: { ...archive, overlapCheck: ofWriter, ...(isDurable && { create }) },
     /** Ends the writer's check of a new archive after at most `ms` more milliseconds. */
     shortenNew: (ms: number) => Effect.asVoid(Deferred.succeed(restOfNewMs, ms)),
     warning: () => (beganMs === undefined ? undefined : overlapCheck.warning()),

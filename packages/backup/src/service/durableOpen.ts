@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
 import { hasPrefix } from "../writer/losses.ts"
+import { refuseUnsafe } from "./checkServer.ts"
 import type { DirectoryBackup } from "./keepDirectoryBackup.ts"
 
 const checkEveryMs = 10
@@ -25,7 +26,9 @@ export const checkDurableArchive = Effect.fnUntraced(function* (archive: Archive
   // itself.
   const mayHaveLog = Effect.orElseSucceed(hasPrefix(archive, "log/"), () => true)
   const [, hasLog] = yield* Effect.all([checkConditions(archive), mayHaveLog], { concurrency: 2 })
-  if (!hasLog) yield* overlapCheck.checkNew(overlapCheckMsMax)
+  if (!hasLog) return yield* overlapCheck.checkNew(overlapCheckMsMax)
+  yield* Effect.timeoutOption(overlapCheck.checkExisting, overlapCheckMsMax)
+  yield* refuseUnsafe(overlapCheck)
 })
 
 /**

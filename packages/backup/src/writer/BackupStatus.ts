@@ -12,15 +12,13 @@ export interface BackupStatus {
    * - `stopped`: the writer must not continue this archive, or it was closed.
    */
   readonly state: "starting" | "base" | "following" | "failing" | "stopped"
-  /** The age of the oldest commit that the archive cannot restore yet. It is 0 if there is none. */
+  /** The age of the oldest commit or raw write that the archive cannot restore yet. It is 0 if there is none. */
   readonly lagMs: number
   /**
    * The times that a restore accepts, oldest first. While the database is idle, the writer sends nothing and `until`
    * does not advance.
    */
   readonly restorable: ReadonlyArray<Interval>
-  /** Set if the writer has found raw keys that differ from the archive's, and has not finished copying them. */
-  readonly hasUnsentRawKeys?: true
   /** Why the state is `failing` or `stopped`. */
   readonly problem?: string
 }

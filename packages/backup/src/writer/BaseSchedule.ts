@@ -7,8 +7,6 @@
  * - if the log has grown larger than the last base, because a restore would then spend most of its time on the log;
  * - once a day. If the log has no changes, only the checksums of the base are computed first, and it is uploaded only
  *   if they differ. They can differ because of etcd's keys, which the log does not cover.
- *
- * If only raw keys have changed (RawKeys.ts), a raw copy is written in the same way (base/rawCopies.ts).
  */
 import { type Archive, within } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
@@ -28,7 +26,6 @@ import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { isPresent } from "./losses.ts"
 import { makeSink } from "./makeSink.ts"
 import { damagedBaseName } from "./marks.ts"
-import { RawKeys } from "./RawKeys.ts"
 import { deleteBase } from "./retention.ts"
 import { isFinal, type WriterError } from "./WriterError.ts"
 import type { Flush } from "./WriterState.ts"
@@ -59,12 +56,10 @@ const jobs = 1
 
 interface Need {
   readonly unlessSameAs?: string
-  /** Set if a raw copy that is added to this base is enough, instead of a new base. */
-  readonly rawCopyFor?: BaseEntry
 }
 
 interface Finished {
-  /** The base's entry for the catalog. After a raw copy, it replaces the catalog's newest entry. */
+  /** The base's entry for the catalog. */
   readonly entry: BaseEntry
   /** The bytes of the log when the base began. */
   readonly logBytes: number
@@ -82,8 +77,7 @@ const isOutage = (error: WriterError): boolean =>
 
 export class BaseSchedule {
   /**
-   * True if something has happened since the last `look` that the writer's main loop must handle, such as a finished
-   * base or a change of raw keys.
+   * True if something has happened since the last `look` that the writer's main loop must handle, such as a finished base.
    */
   hasNews = false
   private readonly parts: WriterParts
@@ -94,14 +88,12 @@ export class BaseSchedule {
   private doubtedBaseTs: bigint | undefined
   private finished: Finished | undefined
   private notBeforeMs = 0
-  /** The problem of the last base or raw copy, if it failed because the database is damaged. */
+  /** The problem of the last base, if it failed because the database is damaged. */
   private damage: string | undefined
   private damagedAttempts = 0
   private compareAtMs: number
-  /**
-   * Compares the raw keys with the archive's. Undefined unless the log has a current base whose manifest can be read.
-   */
-  private rawKeys: RawKeys | undefined
+  /** True if the log has a current base whose manifest can be read. */
+  private isReadable = false
 
   constructor(parts: WriterParts, log: LogAppender) {
     this.parts = parts
@@ -122,7 +114,6 @@ export class BaseSchedule {
   readonly catalogWith = Effect.fnUntraced({ self: this }, function* ({ entry }: Finished) {
     const { archive, state } = this.parts
     const { bases } = this.log
-    if (entry.raw !== undefined) return bases.with(-1, entry)
     let first = 0
     for (const base of bases) {
       if (yield* state.retrying("log", isPresent(archive, base), isFinal)) break
@@ -137,14 +128,14 @@ export class BaseSchedule {
 
   /**
    * Reads the manifest of the current base, and decides whether a new base must replace it. Call it once, before
-   * `maybeStart`.
+   * `maybeStart`. Returns the manifest that has the base's raw keys.
    */
   readonly readCurrentBase = Effect.fnUntraced(
     { self: this },
     function* ({ isRestored }: { readonly isRestored: boolean }) {
       const { archive, endpoint, state } = this.parts
       const base = this.log.currentBase
-      if (base === undefined) return
+      if (base === undefined) return undefined
       const read = (folder: string) =>
         state.retrying(
           "log",
@@ -156,20 +147,21 @@ export class BaseSchedule {
           isFinal
         )
       const own = yield* read("")
-      if (own === undefined) return
+      if (own === undefined) return undefined
       const copy = base.raw?.at(-1)
       const layer = copy === undefined ? own : yield* read(rawCopyPrefix(copy))
-      this.rawKeys = layer && new RawKeys(endpoint, layer.manifest, base)
+      this.isReadable = layer !== undefined
       const { apiVersion, keyspace } = endpoint.data.form
       const hasOtherForm = own.manifest.apiVersion !== apiVersion || own.manifest.keyspace !== keyspace?.name
       const damaged = yield* state.retrying("log", endpoint.records.get(damagedBaseName(this.log.last.log)), isFinal)
       this.isForced = (isRestored && hasOtherForm) || damaged === String(base.timestamp)
+      return layer?.manifest
     }
   )
 
   /** True if the log continues a base that is not known to be damaged. */
   get hasBase(): boolean {
-    return this.rawKeys !== undefined && !this.isForced
+    return this.isReadable && !this.isForced
   }
 
   private get isInDoubt(): boolean {
@@ -195,82 +187,67 @@ export class BaseSchedule {
     this.doubtedBaseTs = currentBase.timestamp
   })
 
-  /** True if the flush need not wait for a new base or raw copy. */
-  hasBaseFor(flush: Flush): boolean {
-    return !this.isInDoubt && this.rawKeys !== undefined && this.rawKeys.sentTs >= this.rawTsOf(flush)
+  /** True if a flush need not wait for a new base. */
+  get isTrusted(): boolean {
+    return this.hasBase && !this.isInDoubt
   }
 
-  /** Fails the flushes that need a base or a raw copy while the database is too damaged for one. */
+  /** Replaces the current base, whose files or log cannot be read. */
+  force(): void {
+    this.isForced = true
+    this.hasNews = true
+    this.parts.state.wake()
+  }
+
+  /** Fails the flushes while the log needs a base, and the database is too damaged for one. */
   failIfDamaged(flushes: ReadonlyArray<Flush>): void {
-    const { damage, rawKeys } = this
-    if (damage === undefined || this.log.runningBaseTs !== undefined || rawKeys?.hasChanged === false) return
-    const waiting = flushes.filter((flush) => !this.hasBaseFor(flush))
-    this.parts.state.failFlushes(waiting, damage)
-  }
-
-  private rawTsOf({ ts = 0n, withRawKeys }: Flush): bigint {
-    return withRawKeys ? ts : 0n
+    if (this.damage === undefined || this.log.runningBaseTs !== undefined || this.isTrusted) return
+    this.parts.state.failFlushes(flushes, this.damage)
   }
 
   onAnnounced({ entry, manifest }: Finished): void {
-    const { archive, endpoint, state } = this.parts
+    const { archive, state } = this.parts
     this.finished = undefined
     this.log.runningBaseTs = undefined
     this.isForced = false
+    this.isReadable = true
     this.damagedAttempts = 0
-    this.rawKeys = new RawKeys(endpoint, manifest, entry)
-    state.hasUnsentRawKeys = false
-    // Trigger another round if a waiting flush needs the raw keys to be compared with this new base.
-    this.hasNews ||= this.isInDoubt || [...state.flushes].some((flush) => !this.hasBaseFor(flush))
+    this.hasNews ||= this.isInDoubt
     const notes = (manifest.leftOut ?? []).map((text) => `. Left out: ${text.replace(/\.$/, "")}`).join("")
-    const sumOf = (field: "items" | "bytes") => manifest.files.reduce((sum, file) => sum + file[field], 0)
-    const what = `${entry.raw === undefined ? "a base" : "a raw copy"} of ${plural(sumOf("items"), "key")}`
-    state.emit("base", `${what} (${bytesText(sumOf("bytes"))}) is in ${archive.name}${notes}`)
+    state.emit(
+      "base",
+      `a base of ${plural(entry.items, "key")} (${bytesText(entry.bytes)}) is in ${archive.name}${notes}`
+    )
   }
 
   /**
-   * Starts a base, a raw copy or a comparison of raw keys in the background, if one is due. `ts` must be above the `to`
-   * of the last log object. Closing the scope abandons the base.
+   * Starts a base in the background, if one is due. `ts` must be above the `to` of the last log object. Closing the
+   * scope abandons the base.
    */
   maybeStart(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
     const { log } = this
     const need = log.runningBaseTs === undefined ? this.needAt(physicalMsOf(ts)) : undefined
-    if (need === undefined) return this.maybeCompare(ts)
+    if (need === undefined) return Effect.void
     log.runningBaseTs = ts
     this.damage = undefined
-    const { logBytes, number } = log.last
-    const work = this.take(ts, { firstLog: number + 1, logBytes, ...need })
-    return Effect.andThen(Effect.forkScoped(abandonable(work)), this.maybeCompare(ts))
-  }
-
-  private maybeCompare(ts: bigint): Effect.Effect<void, never, Scope.Scope> {
-    const { rawKeys } = this
-    const { state } = this.parts
-    // Flushes are in the order of their calls, so the last flush with a timestamp needs the newest raw keys.
-    const neededTs = [...state.flushes].map((flush) => this.rawTsOf(flush)).findLast((needed) => needed > 0n) ?? 0n
-    if (rawKeys === undefined || !rawKeys.isDue(ts, neededTs)) return Effect.void
-    const onEnd = (): void => {
-      state.hasUnsentRawKeys = this.rawKeys?.hasChanged === true
-      this.hasNews ||= rawKeys.hasChanged || state.flushes.size > 0
-      state.wake()
-    }
-    return Effect.asVoid(Effect.forkScoped(Effect.map(rawKeys.compare(ts, neededTs), onEnd)))
+    const { logBytes, number, rawBytes } = log.last
+    const work = this.take(ts, { firstLog: number + 1, logBytes, rawBytes, ...need })
+    return Effect.asVoid(Effect.forkScoped(abandonable(work)))
   }
 
   private needAt(nowMs: number): Need | undefined {
     const { baseLogBytes, currentBase, last } = this.log
     if (nowMs < this.notBeforeMs) return undefined
-    if (currentBase === undefined || this.isForced || this.isInDoubt || this.rawKeys === undefined) return {}
+    if (currentBase === undefined || !this.isTrusted) return {}
     const ageMs = nowMs - physicalMsOf(currentBase.timestamp)
-    const grown = last.logBytes - baseLogBytes
+    const grown = last.logBytes - baseLogBytes + (last.rawBytes ?? 0) - (currentBase.rawBytes ?? 0)
     if (ageMs >= baseEveryMsMin && grown > Math.max(logBytesMin, currentBase.bytes)) return {}
-    const forRawKeys = this.rawKeys.hasChanged ? { rawCopyFor: currentBase } : undefined
-    if (ageMs < (this.parts.state.options.baseEveryMs ?? dayMs)) return forRawKeys
-    if (grown > 0 || forRawKeys !== undefined) return {}
+    if (ageMs < (this.parts.state.options.baseEveryMs ?? dayMs)) return undefined
+    if (grown > 0) return {}
     return nowMs < this.compareAtMs ? undefined : { unlessSameAs: currentBase.content }
   }
 
-  private write(archive: Archive, timestamp: bigint, form: Pick<WriteBaseOptions, "isCompressed" | "isRawCopy"> = {}) {
+  private write(archive: Archive, timestamp: bigint, form: Pick<WriteBaseOptions, "isCompressed"> = {}) {
     const { endpoint, state } = this.parts
     let furthest = { done: 0, atMs: state.nowMs() }
     let activeAtMs = state.nowMs()
@@ -309,12 +286,11 @@ export class BaseSchedule {
 
   private take(
     timestamp: bigint,
-    plan: Need & { readonly firstLog: number; readonly logBytes: number }
+    plan: Need & { readonly firstLog: number; readonly logBytes: number; readonly rawBytes: number | undefined }
   ): Effect.Effect<void> {
     const { archive, state } = this.parts
-    const { firstLog, rawCopyFor: base, unlessSameAs } = plan
-    const logBytes = base === undefined ? plan.logBytes : this.log.baseLogBytes
-    const prefix = base === undefined ? basePrefix(timestamp) : basePrefix(base.timestamp) + rawCopyPrefix(timestamp)
+    const { firstLog, logBytes, rawBytes, unlessSameAs } = plan
+    const prefix = basePrefix(timestamp)
     const work = Effect.gen({ self: this }, function* () {
       if (
         unlessSameAs !== undefined &&
@@ -324,12 +300,9 @@ export class BaseSchedule {
         this.log.runningBaseTs = undefined
         return
       }
-      const written = yield* this.write(within(archive, prefix), timestamp, { isCompressed: true, isRawCopy: !!base })
+      const written = yield* this.write(within(archive, prefix), timestamp, { isCompressed: true })
       const { bytes, content, endTs, items, manifest, sha256 } = written
-      const entry =
-        base === undefined
-          ? { timestamp, sha256, content, firstLog, bytes, items }
-          : { ...base, raw: [...(base.raw ?? []), timestamp] }
+      const entry = { timestamp, sha256, content, firstLog, bytes, items, ...(rawBytes !== undefined && { rawBytes }) }
       this.finished = { entry, logBytes, endTs, manifest }
       this.hasNews = true
       state.wake()
@@ -351,7 +324,7 @@ export class BaseSchedule {
     const { archive, state } = this.parts
     const cause = storeDamageIn(error)
     const kept = this.log.bases.length > 0 ? ", and keeps its older ones" : ""
-    this.damage = cause && damageProblem(`the backup to ${archive.name} gets no new base or raw copy${kept}`, cause)
+    this.damage = cause && damageProblem(`the backup to ${archive.name} gets no new base${kept}`, cause)
     this.notBeforeMs =
       state.nowMs() + (cause === undefined ? failedPauseMs : damagePauseMs(cause, ++this.damagedAttempts))
     state.onFailure("base", this.damage ?? `the base could not be written: ${messageOf(error)}`)

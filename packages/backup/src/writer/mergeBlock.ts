@@ -18,7 +18,7 @@ import { type Archive, type ArchiveError, createOrRecognize } from "@reefkv/arch
 import { Effect, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { type BackupError, isDamage } from "../common/BackupError.ts"
-import { encodedBytesOf, type LogHead, type LogObject } from "../log/LogObject.ts"
+import { encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "../log/LogObject.ts"
 import { encodeMerged, findMerged, mergedName, type NumberRange, readMerged } from "../log/mergedObjects.ts"
 import { listSingles, logName, readSingleObject } from "../log/readLog.ts"
 import type { Timeline } from "../log/Timeline.ts"
@@ -110,7 +110,7 @@ export const mergeBlock = Effect.fnUntraced(function* (
   })
   const add = Effect.fnUntraced(function* (object: LogObject | undefined) {
     if (object?.log !== log) return
-    const bytes = object.changes.reduce((sum, change) => sum + encodedBytesOf(change), 0)
+    const bytes = object.changes.reduce((sum, change) => sum + encodedBytesOf(change), rawBytesOf(object.rawChanges))
     // Begin a new merged object at each base's first log object, so that retention can delete the log before that base.
     const beginsBase = bases.some(({ firstLog }) => firstLog === object.number)
     if (beginsBase || object.previous !== group.at(-1)?.sha256 || groupBytes + bytes > objectBytesMax) yield* endGroup

@@ -43,7 +43,7 @@ test.each([
   ["less than its stated size", { bytes: 100_001 }, frame],
   ["frame states an impossible size", { bytes: 100_000 }, stating(2 ** 31)],
   ["it states an impossible size", { bytes: 2 ** 40 }, frame],
-  ["only a later release", { format: 3 }, frame]
+  ["only a later release", { format: 4 }, frame]
 ])("an object with a right checksum is refused: %s", async (cause, fields, frames) => {
   const label = JSON.stringify({ format: 2, ...fields })
   const bytes = Buffer.concat([Buffer.from(`RKVL\0\0\0${String.fromCharCode(label.length)}${label}`), frames])

@@ -23,7 +23,7 @@ const read = (bytes: Uint8Array) =>
 
 test("an object has the documented bytes, and tells an empty value from a delete", () => {
   const { bytes, head } = Effect.runSync(encodeLogObject(fields, changes))
-  expect(Result.getOrThrow(read(bytes))).toEqual({ ...head, changes })
+  expect(Result.getOrThrow(read(bytes))).toEqual({ ...head, changes, rawChanges: [] })
   const start = `RKVL\0\0\0\x18{"format":2,"bytes":200}\0\0\0\xc8`
   expect(Buffer.from(bytes).toString("latin1")).toStartWith(start)
   expect(head.sha256.toLowerCase()).toBe(createHash("sha256").update(bytes.subarray(0, -32)).digest("hex"))

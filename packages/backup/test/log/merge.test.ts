@@ -2,9 +2,9 @@ import { expect, test } from "bun:test"
 import { type Archive, makeMemoryArchive } from "@reefkv/archive/internal"
 import { Effect, Exit, Logger } from "effect"
 import { encodeLogObject, type LogObject } from "../../src/log/LogObject.ts"
+import { openLogReader } from "../../src/log/LogReader.ts"
 import { mergedName } from "../../src/log/mergedObjects.ts"
 import { findLastNumber, findMissing, logName } from "../../src/log/readLog.ts"
-import { openLogReader } from "../../src/replay/LogReader.ts"
 import { mergeBlock } from "../../src/writer/mergeBlock.ts"
 
 const run = Effect.runPromise
@@ -15,7 +15,7 @@ const objectOf = (number: number, run: string) => {
   const fields = { number, run, log: "l", cluster: "7", previous: objects[number - 2]?.sha256 ?? "", from: to - 1n, to }
   const more = { logBytes: 0, baseLogBytes: 0, catalogAt: 1, ...(number === 9 && { catalog: [] }) }
   const { bytes, head } = Effect.runSync(encodeLogObject({ ...fields, ...more }, changes))
-  return { bytes, object: { ...head, changes } }
+  return { bytes, object: { ...head, changes, rawChanges: [] } }
 }
 const singles = new Map<string, Uint8Array>()
 for (let number = 1; number <= 14; number++) {

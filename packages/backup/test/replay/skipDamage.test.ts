@@ -7,7 +7,7 @@ import { skipDamage } from "../../src/replay/skipDamage.ts"
 
 const objectOf = (number: number, from: bigint, logBytes: number): LogObject => ({
   ...{ log: "log", cluster: "1", run: "run", previous: "", sha256: "", baseLogBytes: 0, catalogAt: 1 },
-  ...{ number, from, to: from + 1n, logBytes, changes: [] }
+  ...{ number, from, to: from + 1n, logBytes, changes: [], rawChanges: [] }
 })
 
 test("a lost object that ends at the base is needed, because it can have the first part of the next transaction", async () => {

@@ -17,6 +17,7 @@ import {
   backupAsOf,
   backupIntervalMs,
   backupIntervalText,
+  defaultKeyspace,
   findBackupProblem,
   isBackupInterval
 } from "@reefkv/wire/internal/backupReport"
@@ -160,7 +161,6 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
   yield* Effect.addFinalizer(
     Effect.fnUntraced(function* () {
       const why = yield* kept.flush
-      const whyNotRaw = why ?? (yield* kept.flushAll)
       const report = kept.report()
       yield* Effect.catch(save({ ...report, state: "stopped", problem: `${report.writer} was stopped` }), warnOnce)
       if (why !== undefined) {
@@ -169,17 +169,14 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
           terminalLine(`error: the backup to ${archive.name} may lack the last changes: ${why}`)
         )
       }
-      yield* Console.error(
-        `the backup to ${terminalLine(archive.name)} has all changes of transactions from before the stop began`
-      )
-      if (whyNotRaw !== undefined) yield* Console.error(terminalLine(`warning: it may lack raw keys: ${whyNotRaw}`))
+      yield* Console.error(`the backup to ${terminalLine(archive.name)} has all changes from before the stop began`)
       yield* (yield* Shell).hasFinished ?? Effect.void
     })
   )
-  if (endpoint.reports !== undefined) {
-    const keyspace = Option.getOrUndefined((yield* root).keyspace)
+  const keyspace = Option.getOrUndefined((yield* root).keyspace)
+  if (endpoint.reports !== undefined || (keyspace ?? defaultKeyspace) !== defaultKeyspace) {
     yield* (yield* backups)
-      .answerFlushes(endpoint.reports.records, kept.flush, keyspace)
+      .answerFlushes(endpoint.reports?.records ?? endpoint.records, kept.flush, keyspace)
       .pipe(
         Effect.mapError(failedWith("calls of flushBackup cannot be answered")),
         Effect.catch(makeWarnOnce()),

@@ -82,8 +82,8 @@ export interface Restored extends Copied {
    */
   readonly at?: Date
   /**
-   * The point in time to which the raw keys were restored. It can differ from `at`, because the log of a continuous
-   * backup does not contain raw keys.
+   * The point in time to which the raw keys were restored. If the log of a continuous backup has no later change of a raw
+   * key, this is the time at which they were copied, which is before `at`.
    */
   readonly rawKeysAt?: Date
   /**

@@ -30,6 +30,8 @@ export interface BlockSince {
    * since then.
    */
   readonly timestamp: bigint
+  /** Asks for the raw keys that were written since the mark. Without it, any raw write makes the store send all keys. */
+  readonly wantsRawChanges?: boolean
 }
 
 export interface BlockReply extends RegionReply {
@@ -66,6 +68,7 @@ export const blockCommand = (
       ts,
       since: since?.mark,
       sinceTs: since?.timestamp ?? 0n,
+      wantsRawChanges: since?.wantsRawChanges ?? false,
       keyPrefixBytes: codec.encodeKey(EMPTY).length
     })
     return Effect.map(call(services.Backup.methods.ReadBlock, request, timeoutMs), (value) => ({

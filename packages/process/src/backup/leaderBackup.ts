@@ -6,10 +6,9 @@
 import type { Archive, BackupNotice } from "@reefkv/backup/internal"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { MemberServerOptions } from "@reefkv/server"
-import { ClientGate, FlushesRawKeys } from "@reefkv/server/internal"
+import { ClientGate } from "@reefkv/server/internal"
 import { type BackupReport, causeOf, findBackupProblem, reportKey } from "@reefkv/wire/internal/backupReport"
 import { Effect, Layer, Queue } from "effect"
-import { answeredTogether } from "./answeredTogether.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 
 const reportEveryMs = 1_000
@@ -95,7 +94,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     to: Archive,
     endpoint: Effect.Effect<string>
   ) {
-    const { flushMsMax, isFolder, keepBackup, makeSharedFolder } = yield* loadBackups
+    const { isFolder, keepBackup, makeSharedFolder } = yield* loadBackups
     const connect = connectTo(scheduler, endpoint)
     // Treat an unreadable record as absent. The restore then checks again, and finds that the cluster has data.
     const isChecked = yield* Effect.orElseSucceed(scheduler.getRecord(restoredRecord), () => undefined)
@@ -131,9 +130,7 @@ export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValue
     // restore.
     yield* reportNow
     yield* Effect.forkScoped(Effect.forever(Effect.delay(reportNow, reportEveryMs)))
-    const reported = (flush: typeof kept.flush) => Effect.tap(flush, () => reportNow)
-    const ofNodes = answeredTogether(reported(kept.flush), flushMsMax)
-    const flush = FlushesRawKeys.use((withRawKeys) => (withRawKeys ? reported(kept.flushAll) : ofNodes))
+    const flush = Effect.tap(kept.flush, () => reportNow)
     return { flush, checkFolder: folder?.check }
   })
 

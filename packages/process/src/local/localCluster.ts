@@ -59,6 +59,7 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
   const eachCacheBytes = parseSize(options.storeFlags["storage.cache-size"] ?? "", "B")
   yield* keepMemoryTarget(eachCacheBytes === undefined ? cacheBytes() : eachCacheBytes * options.stores)
   const { schedulers = 1 } = options
+  const outlasting = yield* Scope.fork(yield* Effect.scope)
   const endpoints = schedulers === 1 ? [yield* startScheduler(options)] : yield* startGroup(options, schedulers)
   yield* startStore(options, endpoints.join(), 1)
   const startRest = Effect.forEach(
@@ -67,7 +68,11 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
     { concurrency: "unbounded", discard: true }
   ).pipe(
     // Register the backup's last flush after the stores have started, so that it runs while they still serve.
-    Effect.andThen(Effect.flatMap(schedulerValues(options, {}), (values) => attendBackup(values, endpoints[0]!)))
+    Effect.andThen(
+      Effect.flatMap(schedulerValues(options, {}), (values) =>
+        attendBackup(values, endpoints[0]!, { isWholeCluster: true, outlasting })
+      )
+    )
   )
   return { schedulerAddress: endpoints[0]!, endpoints, startRest }
 })

@@ -143,6 +143,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   if (values.node.stores > 1 && runStore === inNoProcess) {
     return yield* new ConfigProblems({ problems: ["node.stores: only the command `reefkv node` runs several stores"] })
   }
+  const outlasting = yield* Scope.fork(yield* Effect.scope)
   const probes = yield* openProbes(addresses.probe)
   yield* awaitOwnName(addresses)
   // Allow other files in a directory that already belongs to this database, because an application may keep its own
@@ -172,7 +173,7 @@ export const startNodeWith = Effect.fnUntraced(function* (
   // the scheduler must move first.
   yield* Effect.addFinalizer(() => member.retire)
   yield* markAsNode(directory)
-  yield* attendBackup(values, parts.address)
+  yield* attendBackup(values, parts.address, { outlasting })
   yield* inheritReports(directory, values.security, parts.address)
   const ask = yield* makeAskPort(values.security)
   const links = () => Context.get(first, Router).health?.().links ?? []

@@ -1,12 +1,18 @@
 /** Implements `db.flushBackup()` for a cluster. This file is imported lazily, by the first call. */
-import { reportsIfPd, requestFlush } from "@reefkv/backup/internal/reports"
+import { recordsOf, reportsIfPd, requestFlush } from "@reefkv/backup/internal/reports"
 import type { NetworkClientOptions } from "@reefkv/client"
 import type { PdClient } from "@reefkv/client/internal"
 import { runCall } from "@reefkv/client/internal"
-import { flushClusterBackup } from "@reefkv/process/internal/backup"
+import { flushClusterBackup, makeReportReader } from "@reefkv/process/internal/backup"
+import { defaultKeyspace } from "@reefkv/wire/internal/backupReport"
 
 /** `pd` is absent if the cluster runs in this program. */
 export const flushCluster = async (options: NetworkClientOptions, pd: PdClient | undefined): Promise<void> => {
   const reports = pd && (await runCall(reportsIfPd(pd)))
-  return runCall(pd && reports ? requestFlush(pd, reports, options.keyspace) : flushClusterBackup(options))
+  if (pd && reports) return runCall(requestFlush(pd, reports, options.keyspace))
+  if (pd === undefined || (options.keyspace || defaultKeyspace) === defaultKeyspace)
+    return runCall(flushClusterBackup(options))
+  // The leader's own backup has only the keyspace DEFAULT.
+  const all = await runCall(makeReportReader(options))
+  return runCall(requestFlush(pd, { all, records: recordsOf(pd) }, options.keyspace))
 }

@@ -24,7 +24,7 @@ const ownsWithoutWriter = (embedded: EmbeddedStore): boolean => {
 }
 
 export const clusterReader = (
-  options: Pick<NetworkClientOptions, "endpoints" | "tls" | "token">,
+  options: Pick<NetworkClientOptions, "endpoints" | "keyspace" | "tls" | "token">,
   pd?: PdClient
 ): ReadBackupStatus => {
   let read: ReadBackupStatus | undefined

@@ -40,8 +40,7 @@ export type FromNode =
    * replicas that are still missing.
    */
   | { readonly type: "replicated"; readonly lacks: string | undefined }
-  /** The next two are events that are passed to the application unchanged. */
-  | { readonly type: "backup-incomplete"; readonly message: string }
+  /** An event that is passed to the application unchanged. */
   | ReplicationReport
   | { readonly type: "credentials"; readonly call: number }
   /** The last message: files and ports are closed. */

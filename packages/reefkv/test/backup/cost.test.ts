@@ -5,6 +5,7 @@ import { logName, readTimeline, restoreAt, runWriter, verifyArchive } from "@ree
 import { findBackupProblem, parseBackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import { checkBackup } from "../../src/backup/checkBackup.ts"
+import { addRawCopy } from "../restore/rawCopy.ts"
 import {
   baseFolders,
   dayMs,
@@ -130,11 +131,12 @@ test(
 test(
   "a restore takes the raw copy of its time, or the one before a damaged one, so verify keeps its times",
   inWorld(function* ({ archive, store }) {
+    yield* store.raw.put("r", "0")
     const writer = yield* startWriter(store, archive)
     const times = []
     for (const value of ["0", "1", "2", "3"]) {
       yield* store.raw.put("r", value)
-      yield* writer.flush
+      yield* value === "0" ? Effect.andThen(writer.flush, writer.close) : addRawCopy(store, archive)
       times.push(yield* moment)
     }
     for (const i of [0, 1, 2]) {

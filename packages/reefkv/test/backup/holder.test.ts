@@ -3,10 +3,13 @@ import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
 import { gateOf } from "@reefkv/embedded/internal"
-import { Clock, Duration, Effect, Exit, Fiber, Scope } from "effect"
-import { dayMs, gated, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
+import { Clock, Duration, Effect, Exit, Fiber, Latch, Scope } from "effect"
+import { dayMs, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
 
-const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), isDurable = false } = {}) {
+const start = Effect.fnUntraced(function* (
+  shared,
+  { archive = viewOf(shared), isDurable = false, beforeRegions = Effect.void } = {}
+) {
   const store = yield* openStore()
   const { gate, ungatedClients } = gateOf(store.embedded)
   yield* restoreIfEmpty(store.endpoint, archive)
@@ -15,7 +18,9 @@ const start = Effect.fnUntraced(function* (shared, { archive = viewOf(shared), i
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable, openFolder, wasGuest: false })
   const events: Array<string> = []
-  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded))
+  const connect = Effect.flatMap(ungatedClients, (own) => embeddedEndpoint(own, store.embedded)).pipe(
+    Effect.map((endpoint) => ({ ...endpoint, regions: Effect.andThen(beforeRegions, endpoint.regions) }))
+  )
   const onNotice = ({ type }) => type !== "base" && events.push(type)
   const options = { archive, connect, handover, keepMs: dayMs, onNotice, source: "option", writer: "test" }
   const backup = yield* Scope.provide(Effect.andThen(gate.control(handover), keepBackup(options)), scope)
@@ -167,13 +172,12 @@ test.each(["before", "after"])(
 test(
   "a holder whose last flush times out releases nothing, and writes on",
   inWorld(function* ({ archive }) {
-    let isStuck = false
-    // The log goes on, but the copy of the raw keys hangs.
-    const slow = gated(viewOf(archive), (name) => isStuck && !name.startsWith("log/"))
-    const old = yield* start(archive, { archive: slow })
+    // The log goes on, but the search for changed raw keys hangs.
+    const latch = Latch.makeUnsafe(true)
+    const old = yield* start(archive, { beforeRegions: latch.await })
     yield* Effect.andThen(old.write({ a: "1" }), old.flush)
     const next = yield* start(archive)
-    isStuck = true
+    yield* latch.close
     yield* old.raw.put("raw", "1")
     const releasing = yield* Effect.forkChild(old.handover.release)
     expect((yield* Effect.flip(next.write({ never: "" }))).reason).toBe("deadline")
@@ -182,7 +186,7 @@ test(
     yield* old.write({ b: "1" })
     expect(yield* old.finish).toContain("within 8 s")
     expect([(yield* readTimeline(archive)).last.holder.isReleased, old.events]).toEqual([undefined, []])
-    yield* slow.latch.open
+    yield* latch.open
     expect(yield* old.finish).toBeUndefined()
     yield* Effect.andThen(next.write({ c: "1" }), next.flush)
     expect(yield* next.raw.get("raw")).toBeDefined()

@@ -116,7 +116,7 @@ test(
     for (const { code, stderr } of await Promise.all(nodes.map((node) => node.stop()))) {
       expect(code, stderr).toBe(0)
       expect(stderr).toContain(`the backup to ${to} has all changes`)
-      expect(stderr).not.toContain("may lack the last changes")
+      expect(stderr).not.toContain("may lack acknowledged writes")
     }
     expect(await rowsIn(to, { key, oldKeys: [oldKey] })).toBe(1)
   },

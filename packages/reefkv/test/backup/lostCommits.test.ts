@@ -171,7 +171,8 @@ test(
     expect((yield* readTimeline(archive))!.bases).toEqual(bases)
     expect(yield* keysAt(archive)).toEqual(yield* store.all)
     yield* store.raw.put("raw", "key")
-    expect(yield* Effect.flip(writer.flush)).toMatchObject({ message: expect.stringContaining("the data is damaged") })
+    yield* writer.flush
+    expect((yield* readTimeline(archive))!.last.rawTs).toBeDefined()
   })
 )
 
@@ -197,8 +198,11 @@ test(
     }
     const families = [{ kind: "raw-lock" as const, pages, write: () => Effect.succeed(0) }]
     const endpoint = { ...store.endpoint, data: { ...data, kinds, families } }
-    const writer = yield* startWriter({ ...store, endpoint }, archive)
-    yield* until("a base", () => writer.status().state === "following")
+    yield* startWriter(
+      { ...store, endpoint },
+      gated(archive, (name) => name.endsWith("manifest.json"))
+    )
+    yield* Effect.sleep(1_000)
     expect(namesIn(archive, "base/").filter((name) => name.endsWith(".raw-lock"))).toHaveLength(1)
     expect(steps.slice(-4)).toEqual(["check", "scan", "scan", "check"])
   })

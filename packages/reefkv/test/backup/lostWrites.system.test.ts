@@ -90,7 +90,7 @@ test(
 )
 
 test.each([[{}], [{ durable: true }]] as const)(
-  "after a restart the new commits of a damaged database reach the log, but its raw keys are not copied: %j",
+  "after a restart the new commits of a damaged database and its raw writes reach the log: %j",
   async (options) => {
     using world = makeWorld(options)
     await world.fill()
@@ -103,14 +103,11 @@ test.each([[{}], [{ durable: true }]] as const)(
       })
     }
     expect(world.events).toContain("damaged")
-    expect(world.events).not.toContain("backup-incomplete")
     if (!("durable" in options)) {
-      await world.session(async (db) => {
-        await db.raw.put("raw", "key")
-        expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
-        expect(await db.backupStatus()).toMatchObject({ state: "failing" })
-      })
-      expect(world.events).toContain("backup-incomplete")
+      await world.session((db) => db.raw.put("raw", "key"))
+      await using copy = await open()
+      await copy.restore(join(world.root, "archive"))
+      expect(await copy.raw.getString("raw")).toBe("key")
     }
     expect(world.manifests()).toEqual(bases)
     expect(await world.restored(100, 101, 102)).toEqual(["new".repeat(200), "paid-101-", "new".repeat(200)])

@@ -120,7 +120,7 @@ test(
     await using old = await connect(address, { timeoutMs: 60_000 })
     for (const value of ["1", "2"]) {
       await old.raw.put("session", value)
-      await until(async () => (await fetch(`http://${address}/backups/flush?raw`, { method: "POST" })).ok)
+      await until(async () => (await fetch(`http://${address}/backups/flush`, { method: "POST" })).ok)
     }
     await runAt(usualAddress, "--data", programs.at("copy"), "restore", programs.at("archive"))
     expect(await runAt(address, "compare", programs.at("copy"))).toEqual(["1 key compared, all equal"])

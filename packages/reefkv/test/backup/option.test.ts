@@ -140,14 +140,14 @@ test(
       const { problem } = await db.backupStatus()
       const told = events.map(({ message, type }) => `${type}: ${message}`)
       await order(db)
-      await db.close()
-      return { problem, told, last: events.at(-1)?.type }
+      const closed = await db.close().catch(({ message }) => message)
+      return { problem, told, closed }
     }
     expect((await visit("db", backup)).problem).toBeUndefined()
     const refused = (cause) => ({
       problem: expect.stringMatching(cause),
       told: [expect.stringMatching(new RegExp(`^backup-stalled: .*${cause.source}`))],
-      last: "backup-incomplete"
+      closed: expect.stringContaining("may lack acknowledged writes")
     })
     expect(await visit("db", { ...backup, key: "cd".repeat(32) })).toEqual(refused(/encrypted/))
     {
@@ -176,8 +176,7 @@ test(
       type: "backup-stalled",
       message: expect.stringContaining(`writes its backup to ${files.at("archive")}`)
     })
-    await other.close()
-    expect(events.at(-1).type).toBe("backup-incomplete")
+    await expect(other.close()).rejects.toThrow("may lack acknowledged writes")
     await db.close()
     await order(plain)
     await plain.close()

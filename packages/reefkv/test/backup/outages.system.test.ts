@@ -19,11 +19,7 @@ test(
     await awaitCondition("the backup follows", () => events.find(({ type }) => type === "backup-current"))
     renameSync(to, `${to}.away`)
     await order(db)
-    await db.close()
-    expect(events.at(-1)).toMatchObject({
-      type: "backup-incomplete",
-      message: expect.stringContaining("may lack the last changes")
-    })
+    await expect(db.close()).rejects.toThrow("may lack acknowledged writes")
     expect(await programs.ctl("--data", "db", "status")).toMatchObject({ code: 1 })
     expect(await programs.ctl("--data", "db", "backup", to, "--forget")).toMatchObject({ code: 0 })
     await using again = await open(programs.at("db"))

@@ -1,69 +1,222 @@
-/** The log of a continuous backup has no raw writes, so they must cause a raw copy. */
+/** Raw writes reach the log as soon as commits do, and what they cost does not depend on the unchanged raw keys. */
 import { expect, test } from "bun:test"
-import { restoreAt } from "@reefkv/backup/internal"
+import { readTimeline, restoreAt, verifyArchive } from "@reefkv/backup/internal"
 import { Effect, Stream } from "effect"
-import { baseFolders, gated, inWorld, namesIn, openStore, startWriter, until, viewOf } from "../writerWorld.ts"
+import { baseFolders, dayMs, gated, inWorld, moment, namesIn, openStore, startWriter, viewOf } from "../writerWorld.ts"
 
-const rawKeysIn = Effect.fnUntraced(function* (archive) {
-  const { endpoint, raw } = yield* openStore()
-  yield* restoreAt(viewOf(archive), endpoint)
-  return (yield* Stream.runCollect(raw.scan())).map(([key, value]) => `${Buffer.from(key)}=${Buffer.from(value)}`)
+const entriesOf = ({ raw }) =>
+  Effect.map(Stream.runCollect(raw.scan()), (all) =>
+    all.map(([key, value]) => `${Buffer.from(key)}=${Buffer.from(value)}`)
+  )
+
+const rawKeysIn = Effect.fnUntraced(function* (archive, at?: number) {
+  const target = yield* openStore()
+  const { keys } = yield* restoreAt(viewOf(archive), target.endpoint, { at })
+  const entries = yield* entriesOf(target)
+  expect(keys).toBe(entries.length + Object.keys(yield* target.all).length)
+  return entries
 }, Effect.scoped)
 
-const rawCopies = (archive) => namesIn(archive, "base/").filter((name) => /raw\/\d+\/manifest/.test(name)).length
+const storedBytes = ({ objects }) => [...objects.values()].reduce((sum, { length }) => sum + length, 0)
+
+/** Writes 2,000 raw keys with 1 MB of values that do not compress. */
+const fill = ({ raw }) =>
+  raw.batchPut(
+    Array.from({ length: 2_000 }, (_, i) => [
+      `k${String(i).padStart(4, "0")}`,
+      new Bun.CryptoHasher("sha512").update(`${i}`).digest("hex") +
+        [1, 2, 3].map((part) => new Bun.CryptoHasher("sha512").update(`${i}/${part}`).digest("hex")).join("")
+    ])
+  )
+
+/** The store with a count of the raw bytes that the writer reads. With `isOld`, it answers as a store of 0.13 does. */
+const watched = (store, { isOld = false } = {}) => {
+  const { data } = store.endpoint
+  const seen = { bytes: 0 }
+  const counting = (kind) => ({
+    ...kind,
+    block: (range, timestamp, since) =>
+      Effect.map(
+        kind.block(range, timestamp, since && { ...since, ...(isOld && { wantsRawChanges: false }) }),
+        (block) => {
+          seen.bytes += block.items.length
+          return block
+        }
+      )
+  })
+  const silent = (...args) =>
+    Effect.map(data.openCommitFeed(...args), (feed) => ({
+      ...feed,
+      rawWrites: { regions: new Set(), reporting: new Set() }
+    }))
+  const kinds = data.kinds.map((kind) => (kind.kind === "raw" ? counting(kind) : kind))
+  return {
+    ...store,
+    seen,
+    endpoint: { ...store.endpoint, data: { ...data, kinds, ...(isOld && { openCommitFeed: silent }) } }
+  }
+}
 
 test(
-  "a flush writes a raw copy if raw keys have changed, also while no writer ran, and otherwise writes none",
+  "a flush includes raw writes, also those made while no writer ran, and each moment has its own values",
   inWorld(function* ({ archive, store }) {
     const first = yield* startWriter(store, archive)
     yield* first.flush
+    const moments: Array<number> = []
     for (const value of ["1", "2"]) {
       yield* store.raw.put("r", value)
       yield* first.flush
       expect(yield* rawKeysIn(archive)).toEqual([`r=${value}`])
+      moments.push(yield* moment)
     }
-    yield* store.write({ a: "1" })
-    yield* first.flush
     yield* first.close
-    expect([baseFolders(archive), rawCopies(archive)]).toEqual([1, 2])
-    expect(namesIn(archive, "base/").filter((name) => name.endsWith(".txn"))).toHaveLength(1)
     yield* store.raw.delete("r")
+    yield* store.raw.put("s", "3")
     yield* (yield* startWriter(store, archive)).flush
+    expect(yield* rawKeysIn(archive)).toEqual(["s=3"])
+    expect(yield* Effect.forEach(moments, (at) => rawKeysIn(archive, at))).toEqual([["r=1"], ["r=2"]])
+    expect([baseFolders(archive), (yield* verifyArchive(archive)).problems]).toEqual([1, []])
+  })
+)
+
+for (const isOld of [false, true]) {
+  const stores = isOld ? "a store that cannot report them" : "a store that reports them"
+  test(
+    `raw writes of ${stores} reach the archive within a second, without a flush`,
+    inWorld(function* ({ archive, store }) {
+      yield* store.raw.put("r", "first")
+      yield* (yield* startWriter(watched(store, { isOld }), archive)).flush
+      for (const value of ["a", "b", "c"]) {
+        yield* Effect.sleep(20_100)
+        yield* store.raw.put("r", "overwritten at once")
+        yield* Effect.sleep(10)
+        yield* store.raw.put("r", value)
+        yield* Effect.sleep(1_000)
+        expect(yield* rawKeysIn(archive)).toEqual([`r=${value}`])
+      }
+    })
+  )
+
+  test(
+    `a flush uploads only the changed raw keys of ${stores}`,
+    inWorld(function* ({ archive, store: plain }) {
+      const store = watched(plain, { isOld })
+      yield* fill(store)
+      let writer = yield* startWriter(store, archive)
+      yield* writer.flush
+      const restart = Effect.gen(function* () {
+        yield* writer.close
+        yield* store.raw.put("k1000", "while no writer ran")
+        writer = yield* startWriter(store, archive)
+      })
+      for (const change of [
+        store.raw.put("k0007", "changed"),
+        store.raw.batchDelete(["k0000", "k1999"]),
+        store.raw.deleteRange({ start: "k0100", end: "k0110" }),
+        restart,
+        store.write({ row: "1" })
+      ]) {
+        const before = storedBytes(archive)
+        store.seen.bytes = 0
+        yield* change
+        yield* writer.flush
+        expect(storedBytes(archive) - before).toBeLessThan(3_000)
+        if (!isOld) expect(store.seen.bytes).toBeLessThan(1_000)
+        expect(yield* rawKeysIn(archive)).toEqual(yield* entriesOf(store))
+      }
+    })
+  )
+}
+
+test(
+  "a store lists the raw writes before the first request of a writer",
+  inWorld(function* ({ archive, store: plain }) {
+    const store = watched(plain)
+    yield* fill(store)
+    const slow = gated(archive, (name) => name.endsWith("manifest.json"))
+    const writer = yield* startWriter(store, slow)
+    yield* Effect.sleep(1_000)
+    yield* store.raw.put("k0001", "early")
+    store.seen.bytes = 0
+    yield* Effect.andThen(slow.latch.open, writer.flush)
+    expect(store.seen.bytes).toBeWithin(1, 1_000)
+  })
+)
+
+test(
+  "after more raw writes than a store lists, the writer finds them by a comparison",
+  inWorld(function* ({ archive }) {
+    const store = watched(yield* openStore())
+    yield* fill(store)
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* writer.close
+    yield* store.raw.put("k0001", "forgotten by the store")
+    const hot = "h".repeat(4_000)
+    for (let round = 0; round < 50; round++)
+      yield* store.raw.batchPut(Array.from({ length: 100 }, (_, i) => [hot + i, `${round}`]))
+    store.seen.bytes = 0
+    yield* (yield* startWriter(store, archive)).flush
+    expect(store.seen.bytes).toBeGreaterThan(1_000_000)
+    expect(yield* rawKeysIn(archive)).toEqual(yield* entriesOf(store))
+  })
+)
+
+test(
+  "a key whose new value has expired does not get its old value back",
+  inWorld(function* ({ archive, store }) {
+    yield* store.raw.put("r", "lasting")
+    const writer = yield* startWriter(store, archive)
+    yield* writer.flush
+    yield* store.raw.put("r", "brief", { ttlSeconds: 60 })
+    yield* writer.flush
+    yield* writer.close
+    expect(yield* rawKeysIn(archive)).toEqual(["r=brief"])
+    yield* Effect.sleep(61_000)
     expect(yield* rawKeysIn(archive)).toEqual([])
   })
 )
 
 test(
-  "raw keys reach the archive within seconds in an empty database, and later within ten minutes",
-  inWorld(function* ({ archive, skip, store }) {
-    yield* (yield* startWriter(store, archive)).flush
-    yield* store.endpoint.records.set("restore", "{}")
-    yield* store.raw.put("r", "restored")
-    yield* Effect.sleep(60_000)
-    expect(rawCopies(archive)).toBe(0)
-    yield* store.endpoint.records.set("restore", undefined)
-    yield* Effect.sleep(16_000)
-    expect(yield* rawKeysIn(archive)).toEqual(["r=restored"])
-    yield* store.raw.put("r", "later")
-    yield* skip(300_000)
-    expect(rawCopies(archive)).toBe(1)
-    yield* skip(75_000)
-    expect(yield* rawKeysIn(archive)).toEqual(["r=later"])
-  })
-)
-
-test(
-  "a flush does not end before the copy of its raw keys, and the status says so",
+  "a flush does not end before its raw writes are sent, and the lag counts them",
   inWorld(function* ({ archive, store }) {
     let isSlow = false
-    const slow = gated(archive, (name) => isSlow && name.startsWith("base/"))
+    const slow = gated(archive, (name) => isSlow && name.startsWith("log/"))
     const writer = yield* startWriter(store, slow)
     yield* writer.flush
     isSlow = true
     yield* store.raw.put("r", "1")
     expect(yield* Effect.flip(Effect.timeout(writer.flush, 8_000))).toMatchObject({ _tag: "TimeoutError" })
-    expect(writer.status().hasUnsentRawKeys).toBe(true)
+    expect(writer.status().lagMs).toBeGreaterThan(7_000)
     yield* slow.latch.open
-    yield* until("the base", () => writer.status().hasUnsentRawKeys === undefined)
+    yield* Effect.sleep(2_000)
+    expect([writer.status().lagMs, yield* rawKeysIn(archive)]).toEqual([0, ["r=1"]])
+  })
+)
+
+test(
+  "raw writes during a new base survive it and the merge of the log, whose format 0.13 refuses",
+  inWorld(function* ({ archive, skip, store }) {
+    let isSlow = false
+    const slow = gated(archive, (name) => isSlow && name.endsWith("manifest.json"))
+    const writer = yield* startWriter(store, slow)
+    yield* writer.flush
+    const formatOf = (name) => /"format":(\d)/.exec(Buffer.from(archive.objects.get(name)).toString("latin1"))[1]
+    expect(new Set(namesIn(archive, "log/").map(formatOf))).toEqual(new Set(["2"]))
+    yield* store.raw.put("before", "1")
+    isSlow = true
+    yield* skip(2 * dayMs)
+    expect(slow.waiting).toHaveLength(1)
+    yield* store.raw.put("during", "1")
+    yield* writer.flush
+    yield* slow.latch.open
+    for (let i = 0; i < 420; i++) {
+      yield* store.raw.put("after", `${i}`)
+      yield* Effect.sleep(800)
+    }
+    yield* writer.flush
+    expect((yield* readTimeline(archive)).bases).toHaveLength(2)
+    expect([namesIn(archive, "merged/").at(-1), namesIn(archive, "log/").at(-1)].map(formatOf)).toEqual(["3", "3"])
+    expect(yield* rawKeysIn(archive)).toEqual(["after=419", "before=1", "during=1"])
   })
 )

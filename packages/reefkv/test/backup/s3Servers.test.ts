@@ -190,12 +190,39 @@ test.each([
   objects.set("log/1", new Uint8Array(1))
   for (const expected of [`GET PUT ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`, "GET"]) {
     const archive = await start()
-    await run(checkDurableArchive(archive))
     requests.length = 0
     await run(archive.overlapCheck.checkExisting)
     expect([requests.join(" "), archive.overlapCheck.warning() !== undefined]).toEqual([expected, warns])
   }
 })
+
+test("durable is refused for an existing archive whose server fails the check, or has failed it before", async () => {
+  const { objects, start } = fakeS3([...racy, ...atomic])
+  objects.set("log/1", new Uint8Array(1))
+  for (const _ of ["probes", "reads the verdict"]) {
+    expect((await run(Effect.flip(checkDurableArchive(await start())))).message).toContain("durable is refused")
+  }
+  mock.restore()
+  const repaired = fakeS3(atomic)
+  repaired.objects.set("log/1", new Uint8Array(1))
+  await run(checkDurableArchive(await repaired.start()))
+})
+
+test(
+  "a durable database sends nothing more once its server has failed a later check",
+  inWorld(function* ({ archive, store }) {
+    let warning: string | undefined
+    const overlapCheck = { checkNew: () => Effect.void, checkExisting: Effect.void, warning: () => warning }
+    const backup = yield* keepBackup({
+      ...{ archive: { ...archive, overlapCheck }, connect: Effect.succeed(store.endpoint), keepMs: dayMs },
+      ...{ source: "option", writer: "test", isDurable: true, onNotice() {} }
+    })
+    expect(yield* backup.flush).toBeUndefined()
+    warning = "unsafe"
+    yield* store.write({ a: "1" })
+    expect([yield* backup.flush, yield* keysAt(archive)]).toEqual(["durable is refused, because unsafe", {}])
+  })
+)
 
 for (const warning of ["unsafe", undefined]) {
   test(

@@ -96,7 +96,6 @@ test(
     expect((await following(db)).restorable).toHaveLength(1)
     await order(db)
     await db.close()
-    expect(events.map(({ type }) => type)).not.toContain("backup-incomplete")
     expect(await rowsIn(backup.to, { key })).toBe(5)
     expect(JSON.stringify(events) + programs.output()).not.toContain(key)
   },

@@ -4,6 +4,7 @@ import { logName, readLogObject, readTimeline, restoreAt, verifyArchive } from "
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { dayMs, inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
+import { addRawCopy } from "./rawCopy.ts"
 import { counting, twoBases, without } from "./twoBases.ts"
 
 const restored = Effect.fnUntraced(function* (archive, at?) {
@@ -163,14 +164,14 @@ test(
 
 test(
   "an earlier copy of the raw keys replaces a damaged one",
-  inWorld(function* ({ archive, skip, store }) {
+  inWorld(function* ({ archive, store }) {
     yield* store.write({ a: "1".repeat(100_000) })
     yield* store.raw.put("raw", "old")
     const writer = yield* startWriter(store, archive)
     yield* writer.flush
+    yield* writer.close
     yield* store.raw.put("raw", "new")
-    yield* skip(7_200_000)
-    yield* writer.flush
+    yield* addRawCopy(store, archive)
     const [{ raw, timestamp }] = (yield* readTimeline(archive)).bases
     expect(yield* restored(archive)).toMatchObject({ rawTimestamp: raw[0], damaged: [] })
     const damaged = without(archive, (name) => name.includes("/raw/") && name.endsWith(".raw"))
@@ -225,11 +226,11 @@ test(
 )
 
 test(
-  "the next object replaces a lost catalog, whether that announced the first base, a raw copy or a later base",
+  "the next object replaces a lost catalog, whether that announced the first base or a later base",
   inWorld(function* ({ archive, skip, store }) {
     yield* store.write({ a: "1".repeat(100_000) })
     const writer = yield* startWriter(store, archive)
-    const steps = [Effect.void, Effect.andThen(store.raw.put("raw", "new"), skip(7_200_000)), skip(2 * dayMs)]
+    const steps = [Effect.void, skip(2 * dayMs)]
     const catalogs = new Set()
     for (const step of steps) {
       yield* step

@@ -70,19 +70,16 @@ test(
 )
 
 test(
-  "an interrupted restoreIfEmpty gets the raw keys that the archive has gained, unless they are damaged",
+  "an interrupted restoreIfEmpty gets the raw keys that the archive has gained, from the log if the base is damaged",
   inWorld(function* (world) {
     const { after, all, bases, before } = yield* twoStates(world)
     const lost = without(after, (name) => name.endsWith(".raw") && !name.startsWith(`base/${bases[0].timestamp}/0`))
-    for (const [archive, rawKeys, keys] of [
-      [after, ["new", undefined], 4],
-      [lost, ["old", "old"], 5]
-    ]) {
+    for (const archive of [after, lost]) {
       const target = yield* openStore()
       yield* interrupted(before, (failing, options) => restoreIfEmpty(target.endpoint, failing, options))
       expect(yield* rawKeysOf(target)).toEqual(["old", "old"])
       const restored = yield* restoreIfEmpty(target.endpoint, archive)
-      expect([yield* target.all, yield* rawKeysOf(target), restored.keys]).toEqual([all, rawKeys, keys])
+      expect([yield* target.all, yield* rawKeysOf(target), restored.keys]).toEqual([all, ["new", undefined], 4])
       expect(restored.damaged.length > 0).toBe(archive === lost)
     }
   })

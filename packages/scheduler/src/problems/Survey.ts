@@ -26,6 +26,8 @@ export interface ClusterNow {
   readonly aheadOfClockMs?: number
   readonly gc?: CollectionStatus
   readonly backups?: ReadonlyArray<BackupReport>
+  /** The names of the enabled keyspaces. They are needed only if there are backups. */
+  readonly keyspaces?: ReadonlyArray<string>
   readonly stores: ReadonlyArray<StoreInfo>
   readonly livenessOf: (store: StoreInfo) => Liveness
   readonly regions: Iterable<RegionInfo>

@@ -3,7 +3,12 @@
  * known stores and regions. An empty result means that all is well.
  */
 
-import { findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import {
+  defaultKeyspace,
+  findBackupProblem,
+  omittedKeyspace,
+  reportsOfKeyspace
+} from "@reefkv/wire/internal/backupReport"
 import { isTombstone } from "../cluster/StoreInfo.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"
@@ -74,6 +79,13 @@ function* findUpkeepProblems(now: ClusterNow): Iterable<Problem> {
   for (const report of now.backups ?? []) {
     const ofBackup = findBackupProblem(report, "cluster")
     if (ofBackup !== undefined) yield problem(ofBackup.kind, ofBackup.text, ofBackup.advice)
+  }
+  // Only a backup of a cluster with API version V2 names its keyspace. `DEFAULT` exists even if no client uses it.
+  const { backups = [], keyspaces = [] } = now
+  for (const name of backups.some(({ keyspace }) => keyspace !== undefined) ? keyspaces : []) {
+    if (name === defaultKeyspace || reportsOfKeyspace(backups, name).length > 0) continue
+    const { advice, kind, text } = omittedKeyspace(name)
+    yield problem(kind, text, advice)
   }
   const ofGc = now.gc && findGcProblem(now.gc, config)
   if (ofGc !== undefined) yield problem(ofGc.kind, ofGc.text, ofGc.advice, ofGc)

@@ -40,8 +40,8 @@ export const inBackups: MutantsByName = {
     what: "a merged object has only the first change of each object",
     workload: "backup",
     in: "encodeMerged",
-    from: "encodeContent(fields, changes)",
-    to: "encodeContent(fields, changes.slice(0, 1))"
+    from: "encodeContent(fields, changes,",
+    to: "encodeContent(fields, changes.slice(0, 1),"
   },
   "backup-holds-no-versions": {
     what: "the hold of a writer does not bind GC, which then deletes changes while the archive is away",

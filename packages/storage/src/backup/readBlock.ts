@@ -5,7 +5,7 @@
  * For an incremental backup, the client sends a mark: the region's id, epoch and applied index at the earlier backup.
  * If the region has applied no writes since then, there is nothing to read. Otherwise the newest versions show what has
  * changed. The block contains all keys and values instead if the mark is from another region or epoch, or if a range
- * was deleted, because that leaves no versions.
+ * was deleted, because that leaves no versions. The changes of raw keys come from RawWrites.ts.
  */
 import type { RegionStatus } from "@reefkv/core"
 import {
@@ -29,6 +29,7 @@ import { storedRange } from "../raw/storedRange.ts"
 import type { PageVerdict } from "../region/PageChecks.ts"
 import type { Walk } from "../region/Walk.ts"
 import { refusalOfRead } from "../txn/checks.ts"
+import { RawChangesWalk } from "./RawChangesWalk.ts"
 import { RawWalk } from "./RawWalk.ts"
 import { VersionsWalk } from "./VersionsWalk.ts"
 
@@ -105,16 +106,23 @@ const planRaw = (request: Request, env: Environment): Plan<Response> => {
   if (typeof accepted !== "string") return refuse(kvrpcpb.KeyError.create({ abort: accepted.refused }))
   if ("refused" in range) return refuse(kvrpcpb.KeyError.create({ abort: range.refused }))
   const nowSeconds = env.nowSeconds()
-  return blockPlan(
-    request,
-    env,
-    range,
-    undefined,
-    (clipped) => new RawWalk(config, nowSeconds, clipped, { bytes: blockBytes, keyFrom })
-  )
+  const options = { bytes: blockBytes, keyFrom }
+  if (request.wantsRawChanges) env.rawWrites.onAsked()
+  return blockPlan(request, env, range, undefined, (clipped, _, status) => {
+    const { since: mark, wantsRawChanges } = request
+    const isSameRange =
+      status?.region.id === mark?.regionId && status?.region.regionEpoch?.version === mark?.regionEpoch?.version
+    const keys =
+      wantsRawChanges && isSameRange && status && mark
+        ? env.rawWrites.keysSince(status, mark.index, clipped)
+        : undefined
+    return keys === undefined
+      ? new RawWalk(config, nowSeconds, clipped, options)
+      : new RawChangesWalk(config.apiVersion, nowSeconds, keys, options)
+  })
 }
 
-type BlockWalk = VersionsWalk | RawWalk
+type BlockWalk = VersionsWalk | RawWalk | RawChangesWalk
 
 /** What the region's Raft log indexes show about the writes since an earlier backup. */
 interface Since {
@@ -131,7 +139,7 @@ const blockPlan = (
   env: Environment,
   range: { readonly start: Uint8Array; readonly end: Uint8Array },
   readTs: bigint | undefined,
-  walkOf: (clipped: typeof range, since: Since) => BlockWalk
+  walkOf: (clipped: typeof range, since: Since, status: RegionStatus | undefined) => BlockWalk
 ): WalkPlan<Response> => {
   let walk: BlockWalk | undefined
   let status: RegionStatus | undefined
@@ -161,7 +169,7 @@ const blockPlan = (
       const end =
         pages === "pending" ? toRegionBound(env.config.apiVersion, isRaw ? "raw" : "txn", resumeKey) : clipped.end
       if (pages === "pending" && compareBytes(end, clipped.start) <= 0) return nothing
-      walk = walkOf({ start: clipped.start, end }, since)
+      walk = walkOf({ start: clipped.start, end }, since, status)
       return walk
     },
     reply: () => {
@@ -178,7 +186,7 @@ const blockPlan = (
         items: walk?.items.finish() ?? EMPTY,
         count: walk?.items.count ?? 0,
         nextKey: pages === "pending" && !since.hasNoWrites ? resumeKey : (walk?.next ?? EMPTY),
-        hasChangesOnly: since.hasNoWrites || since.hasAllVersions,
+        hasChangesOnly: since.hasNoWrites || since.hasAllVersions || walk instanceof RawChangesWalk,
         mark: blockMark
       })
     }

@@ -46,6 +46,8 @@ export interface StorageConfig {
   readonly cleanAtCloseMs: number
   /** The memory in which GC lists the written keys. Default 32 MiB. */
   readonly dueKeysBytesMax?: number
+  /** The memory in which the store lists written raw keys for a backup. See RawWrites.ts. */
+  readonly rawWritesBytesMax?: number
   /** How often the store looks for expired raw values and deletes them. 0 disables this. */
   readonly ttlCheckPollIntervalMs: number
   /** How long after its expiry a value is deleted. The clocks of the stores must differ by less than this. */

@@ -167,7 +167,7 @@ export class MemoryRouter implements RouterService {
     }
     this.index++
     if (commands.some(({ type }) => type === "deleteRange")) this.lastDeleteRangeIndex = this.index
-    this.writeObserver?.onApply(region.id, commands, batch)
+    this.writeObserver?.onApply(region.id, commands, batch, this.index)
     Effect.runSync(this.engine.write(batch, { sync: false }))
     this.writeObserver?.onWritten()
     const done: WriteDone = { _tag: "Written", index: this.index, term: this.term }
@@ -369,6 +369,7 @@ export class MemoryRouter implements RouterService {
       truncatedIndex: 0,
       lastWriteIndex: this.index,
       lastDeleteRangeIndex: this.lastDeleteRangeIndex,
+      loadedIndex: 0,
       damage: undefined,
       checked: undefined,
       approximateBytes: 0,

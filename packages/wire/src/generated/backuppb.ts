@@ -12,6 +12,22 @@ import * as errorpb from "./errorpb.ts"
 import * as kvrpcpb from "./kvrpcpb.ts"
 import * as metapb from "./metapb.ts"
 
+/** How far the stop of a node with a continuous backup has come. The steps from Leave on follow each other. */
+export const StopStep = {
+  /** Changes nothing. */
+  Ask: 0,
+  /** The node has started again. */
+  Return: 1,
+  Leave: 2,
+  /** The store refuses new writes. Prewritten transactions can commit. */
+  StopNew: 3,
+  StopAll: 4,
+  /** The backup has all writes. */
+  Seal: 5
+} as const
+/** Open, as in proto3: a newer peer may send a number that has no name here. */
+export type StopStep = (typeof StopStep)[keyof typeof StopStep] | (number & {})
+
 /** How much of a region's log was in the data that a backup read. */
 export interface RegionMark {
   regionId: number
@@ -105,6 +121,11 @@ export interface ReadBlockRequest {
   sinceTs: bigint
   /** The first bytes of each key that the items leave out: the keyspace. */
   keyPrefixBytes: number
+  /**
+   * With `since`: the client accepts the raw keys that were written since, in place of all keys. Without this field,
+   * `has_changes_only` means that no raw key has changed.
+   */
+  wantsRawChanges: boolean
 }
 
 function makeReadBlockRequest(partial: Partial<ReadBlockRequest> = {}): ReadBlockRequest {
@@ -116,11 +137,16 @@ function makeReadBlockRequest(partial: Partial<ReadBlockRequest> = {}): ReadBloc
     ts: partial.ts ?? 0n,
     since: partial.since,
     sinceTs: partial.sinceTs ?? 0n,
-    keyPrefixBytes: partial.keyPrefixBytes ?? 0
+    keyPrefixBytes: partial.keyPrefixBytes ?? 0,
+    wantsRawChanges: partial.wantsRawChanges ?? false
   }
 }
 
 export function writeReadBlockRequest(m: ReadBlockRequest, w: Writer): void {
+  if (m.wantsRawChanges) {
+    w.bool(m.wantsRawChanges)
+    w.tag(72)
+  }
   if (m.keyPrefixBytes !== 0) {
     w.uint32(m.keyPrefixBytes)
     w.tag(64)
@@ -168,7 +194,8 @@ export function readReadBlockRequest(r: Reader, end: number): ReadBlockRequest {
     ts: 0n,
     since: undefined,
     sinceTs: 0n,
-    keyPrefixBytes: 0
+    keyPrefixBytes: 0,
+    wantsRawChanges: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -203,8 +230,11 @@ export function readReadBlockRequest(r: Reader, end: number): ReadBlockRequest {
       case 64:
         m.keyPrefixBytes = r.uint32()
         break
+      case 72:
+        m.wantsRawChanges = r.bool()
+        break
       default:
-        r.unknown(tag, "backuppb.ReadBlockRequest", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "backuppb.ReadBlockRequest", [1, 2, 3, 4, 5, 6, 7, 8, 9])
     }
   }
   return m
@@ -335,4 +365,131 @@ export const ReadBlockResponse: Codec<ReadBlockResponse> = {
   create: makeReadBlockResponse,
   encode: writeReadBlockResponse,
   decode: readReadBlockResponse
+}
+
+export interface NoteStopRequest {
+  /** The address of the node or scheduler that stops. */
+  node: string
+  step: StopStep
+  /** With Seal: the `stop_id` of the answer to StopAll. The store is not sealed if it has admitted writes since. */
+  stopId: number
+}
+
+function makeNoteStopRequest(partial: Partial<NoteStopRequest> = {}): NoteStopRequest {
+  return {
+    node: partial.node ?? "",
+    step: partial.step ?? 0,
+    stopId: partial.stopId ?? 0
+  }
+}
+
+export function writeNoteStopRequest(m: NoteStopRequest, w: Writer): void {
+  if (m.stopId !== 0) {
+    w.uint53(m.stopId)
+    w.tag(24)
+  }
+  if (m.step !== 0) {
+    w.int32(m.step)
+    w.tag(16)
+  }
+  if (m.node !== "") {
+    w.string(m.node)
+    w.tag(10)
+  }
+}
+
+export function readNoteStopRequest(r: Reader, end: number): NoteStopRequest {
+  const m: NoteStopRequest = {
+    node: "",
+    step: 0,
+    stopId: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.node = r.string()
+        break
+      case 16:
+        m.step = r.int32()
+        break
+      case 24:
+        m.stopId = r.uint53()
+        break
+      default:
+        r.unknown(tag, "backuppb.NoteStopRequest", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const NoteStopRequest: Codec<NoteStopRequest> = {
+  name: "backuppb.NoteStopRequest",
+  create: makeNoteStopRequest,
+  encode: writeNoteStopRequest,
+  decode: readNoteStopRequest
+}
+
+export interface NoteStopResponse {
+  /** The nodes that are stopping. */
+  leaving: string[]
+  /** The store has taken no write since a Seal. */
+  isSealed: boolean
+  /** Identifies the period in which the store refuses all writes. It is 0 outside such a period. */
+  stopId: number
+}
+
+function makeNoteStopResponse(partial: Partial<NoteStopResponse> = {}): NoteStopResponse {
+  return {
+    leaving: partial.leaving ?? [],
+    isSealed: partial.isSealed ?? false,
+    stopId: partial.stopId ?? 0
+  }
+}
+
+export function writeNoteStopResponse(m: NoteStopResponse, w: Writer): void {
+  if (m.stopId !== 0) {
+    w.uint53(m.stopId)
+    w.tag(24)
+  }
+  if (m.isSealed) {
+    w.bool(m.isSealed)
+    w.tag(16)
+  }
+  for (let i = m.leaving.length - 1; i >= 0; i--) {
+    w.string(m.leaving[i]!)
+    w.tag(10)
+  }
+}
+
+export function readNoteStopResponse(r: Reader, end: number): NoteStopResponse {
+  const m: NoteStopResponse = {
+    leaving: [],
+    isSealed: false,
+    stopId: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 10:
+        m.leaving.push(r.string())
+        break
+      case 16:
+        m.isSealed = r.bool()
+        break
+      case 24:
+        m.stopId = r.uint53()
+        break
+      default:
+        r.unknown(tag, "backuppb.NoteStopResponse", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const NoteStopResponse: Codec<NoteStopResponse> = {
+  name: "backuppb.NoteStopResponse",
+  create: makeNoteStopResponse,
+  encode: writeNoteStopResponse,
+  decode: readNoteStopResponse
 }

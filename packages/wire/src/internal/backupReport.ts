@@ -16,6 +16,8 @@ export interface BackupReport {
   readonly source: "option" | "follow"
   /** The process that runs the writer, for messages. */
   readonly writer: string
+  /** The keyspace that is backed up, with API version V2. If it is absent, that is `DEFAULT`. */
+  readonly keyspace?: string | undefined
   /** The id of the archive's log. Only `ctl backup --follow --machine` reports it. */
   readonly log?: string | undefined
   /** Identifies the writer's machine. It is reported together with `log`. */
@@ -61,7 +63,7 @@ const isId = (value: unknown): value is string => typeof value === "string" && /
 export const parseBackupReport = (value: unknown): BackupReport | undefined => {
   const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, warning, writer } =
     fieldsOf(value)
-  const { log, place, unshared_with } = fieldsOf(value)
+  const { keyspace, log, place, unshared_with } = fieldsOf(value)
   const known = states.find((one) => one === state)
   if (known === undefined || (source !== "option" && source !== "follow")) return undefined
   if (typeof to !== "string" || to === "" || to.length > textLengthMax || typeof writer !== "string") return undefined
@@ -75,6 +77,7 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
     to,
     source,
     writer: writer.slice(0, textLengthMax),
+    ...(typeof keyspace === "string" && { keyspace: keyspace.slice(0, textLengthMax) }),
     ...(isId(log) && isId(place) && { log, place }),
     ...(typeof unshared_with === "string" && { unshared_with: unshared_with.slice(0, textLengthMax) }),
     state: known,
@@ -151,6 +154,7 @@ export const hasNewState = (last: BackupReport | undefined, next: BackupReport):
   last.state !== next.state ||
   last.warning !== next.warning ||
   last.log !== next.log ||
+  last.keyspace !== next.keyspace ||
   last.writer !== next.writer ||
   last.is_complete !== next.is_complete ||
   last.restorable.length !== next.restorable.length
@@ -176,6 +180,22 @@ export interface BackupProblem {
   readonly text: string
   readonly advice: string
 }
+
+export const defaultKeyspace = "DEFAULT"
+
+/** Returns the reports of the backups that contain the keyspace. */
+export const reportsOfKeyspace = (
+  reports: ReadonlyArray<BackupReport>,
+  name = defaultKeyspace
+): ReadonlyArray<BackupReport> =>
+  reports.filter(({ keyspace = defaultKeyspace }) => keyspace === (name || defaultKeyspace))
+
+/** The problem of a keyspace that none of the cluster's continuous backups contains. */
+export const omittedKeyspace = (name = defaultKeyspace): BackupProblem => ({
+  kind: "backup-stands",
+  text: `no continuous backup contains the keyspace ${name}`,
+  advice: `Run \`ctl --keyspace ${name} backup ARCHIVE --follow\` with an archive of its own.`
+})
 
 /** Returns the problem that a report shows, if any. `report` must be a result of `backupAsOf`. */
 export const findBackupProblem = (report: BackupReport, place: "cluster" | "directory"): BackupProblem | undefined => {

@@ -408,6 +408,7 @@ export const finishSnapshot = (store: StoreState, peer: Peer, { applyState, byte
   peer.logBytes = 0
   peer.lastWriteIndex = applyState.appliedIndex
   peer.lastDeleteRangeIndex = applyState.appliedIndex
+  peer.loadedIndex = applyState.appliedIndex
   peer.size = store.initialSize(region)
   peer.proposals.onSnapshot(applyState.appliedIndex, store.answers)
   store.counters.snapshotsApplied++

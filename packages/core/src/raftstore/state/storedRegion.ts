@@ -85,6 +85,7 @@ const statusOf = (
     truncatedIndex: apply?.truncatedIndex ?? 0,
     lastWriteIndex: appliedIndex,
     lastDeleteRangeIndex: appliedIndex,
+    loadedIndex: appliedIndex,
     damage: damaged,
     checked: undefined,
     approximateBytes: size.bytes,

@@ -7,12 +7,12 @@ import {
   parseBackupReport,
   parseFolderCheck
 } from "@reefkv/wire/internal/backupReport"
-import { Context, Effect } from "effect"
+import { Effect } from "effect"
 import { type Family, gauge } from "../../monitoring/prometheus.ts"
 import { json } from "../../port/HttpServer.ts"
 import { jsonBody, type Route, refuse } from "../../port/Routes.ts"
 
-/** Sends all committed transactions to the archive. Returns the reason if that fails. */
+/** Sends all acknowledged writes to the archive. Returns the reason if that fails. */
 export type FlushBackup = Effect.Effect<string | undefined>
 
 export interface LeaderBackup {
@@ -20,9 +20,6 @@ export interface LeaderBackup {
   /** Lets a node compare its backup folder with the leader's. Present only if the archive is a folder. */
   readonly checkFolder?: ((check: FolderCheck) => Effect.Effect<FolderSample | undefined>) | undefined
 }
-
-/** Tells a `FlushBackup` to send the raw keys too. */
-export const FlushesRawKeys = Context.Reference<boolean>("reefkv/FlushesRawKeys", { defaultValue: () => false })
 
 export const backupRoutes = (
   { backups }: SchedulerServiceShape,
@@ -61,12 +58,12 @@ export const backupRoutes = (
       })
     ),
     /**
-     * Answers when the archive of `backup.to` has all committed transactions, or with status 504 and the reason. With `raw`, it
-     * also waits for the raw keys. If `to` names another archive, the status is 409.
+     * Answers when the archive of `backup.to` has all acknowledged writes, or with status 504 and the reason.
+     * If `to` names another archive, the status is 409.
      */
     post("/backups/flush", ({ query }) =>
       Effect.gen(function* () {
-        const why = yield* Effect.provideService(flush, FlushesRawKeys, query.has("raw"))
+        const why = yield* flush
         if (why !== undefined) return yield* refuse(504, why)
         const own = backups.all().find(({ source }) => source === "option")?.to
         if (own === undefined || own === (query.get("to") ?? own)) return json("The archive is current.")

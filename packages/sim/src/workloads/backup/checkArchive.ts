@@ -38,7 +38,7 @@ const compare = (run: Run, what: string, found: Sight["entries"], expected: Sigh
 }
 
 /**
- * Checks the restored raw keys. They come only from the base backup, so they must reflect all writes acknowledged
+ * Checks the restored raw keys. They must at least reflect all writes acknowledged
  * before the base's timestamp.
  */
 const checkRawKeys = ({ run, witness }: Evidence, found: Sight["entries"], baseTs: bigint): void => {

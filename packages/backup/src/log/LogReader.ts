@@ -9,9 +9,9 @@ import { batchSize, Memory } from "@reefkv/wire/internal/memory"
 import { Effect, Fiber, Result, type Scope, Stream } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { BackupError, isDamage } from "../common/BackupError.ts"
-import { encodedBytesOf, type LogHead, type LogObject } from "../log/LogObject.ts"
-import { listMerged, mergedName, type NumberRange, readMerged } from "../log/mergedObjects.ts"
-import { checkSuccessor, logName, readSingleObject } from "../log/readLog.ts"
+import { encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "./LogObject.ts"
+import { listMerged, mergedName, type NumberRange, readMerged } from "./mergedObjects.ts"
+import { checkSuccessor, logName, readSingleObject } from "./readLog.ts"
 
 /**
  * The maximum number of objects that are downloaded ahead. Read-ahead matters because a quiet database writes many
@@ -81,6 +81,7 @@ class LogReader {
       this.current = yield* this.load(number, before)
       let bytes = 1
       for (const { changes } of this.current) for (const change of changes) bytes += encodedBytesOf(change)
+      for (const { rawChanges } of this.current) bytes += rawBytesOf(rawChanges)
       const fitting = Math.floor(batchSize(yield* Memory, bytesAheadMax) / bytes)
       this.window = Math.max(1, Math.min(2 * this.window, objectsAheadMax, fitting))
     }

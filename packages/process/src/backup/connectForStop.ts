@@ -1,0 +1,107 @@
+/** The calls of stopWithBackup.ts over the network, with the TLS settings of `Security`. */
+import { makePdClient, type PdClient } from "@reefkv/client/internal"
+import { GrpcCode, makeGrpcChannel, Security } from "@reefkv/grpc"
+import { backuppb, EMPTY, type Method, metapb, pdpb, services } from "@reefkv/wire"
+import { Effect } from "effect"
+import { askLeader } from "./askLeader.ts"
+import { loadBackups } from "./backupArchive.ts"
+import type { KnownStore, StoppingCluster } from "./stopWithBackup.ts"
+
+/** A server that does not answer within this time counts as stopped. */
+const answerMs = 1_000
+/** A store answers a note that stops writes only when its running writes have ended. */
+const drainMs = 3_000
+const schedulerMs = 2_000
+const regionsPerCall = 1_024
+
+const call = <Request, Response>(
+  address: string,
+  method: Method<Request, Response> & { readonly requestStream: false; readonly responseStream: false },
+  request: Request,
+  timeoutMs: number
+) => Effect.scoped(Effect.flatMap(makeGrpcChannel(address), (channel) => channel.unary(method, request, { timeoutMs })))
+
+/** `address` is that of this process's scheduler, and `to` the name of its archive. */
+export const connectForStop = Effect.fnUntraced(function* (address: string, to: string, flushAnswerMs: number) {
+  const { answerDeadline, passingGate } = yield* loadBackups
+  const withSecurity = Effect.provideService(Security, yield* Security)
+  const withPd = <A>(use: (pd: PdClient, deadlineMs: number) => Effect.Effect<A, { readonly message: string }>) =>
+    Effect.gen(function* () {
+      const pd = yield* passingGate(
+        makePdClient({ endpoints: [address], timeoutMs: schedulerMs, refusedMs: answerMs, keepsProcess: true })
+      )
+      return yield* use(pd, yield* answerDeadline)
+    }).pipe(
+      Effect.scoped,
+      Effect.mapError(({ message }) => `the schedulers have no leader: ${message}`),
+      Effect.timeoutOrElse({ duration: schedulerMs, orElse: () => Effect.fail("the schedulers have no leader") }),
+      withSecurity
+    )
+  const getMembers = pdpb.GetMembersRequest.create()
+  let lastStores: ReadonlyArray<KnownStore> = []
+  const cluster: StoppingCluster = {
+    stores: withPd((pd, deadlineMs) =>
+      Effect.map(pd.allStores(deadlineMs), (all) => {
+        lastStores = all.filter(({ state }) => state !== metapb.StoreState.Tombstone)
+        return lastStores
+      })
+    ),
+    lastStores: () => lastStores,
+    regions: withPd(
+      Effect.fnUntraced(function* (pd, deadlineMs) {
+        const found: Array<Effect.Success<StoppingCluster["regions"]>[number]> = []
+        for (let start = EMPTY; ;) {
+          const page = yield* pd.scanRegions({ start, end: EMPTY }, regionsPerCall, deadlineMs)
+          for (const { leader, region } of page) {
+            const voters = region.peers.flatMap(({ role, storeId }) =>
+              role === metapb.PeerRole.Learner ? [] : storeId
+            )
+            found.push({ voters, leader: leader?.storeId ?? 0 })
+          }
+          start = page.at(-1)?.region.endKey ?? EMPTY
+          if (start.length === 0) return found
+        }
+      })
+    ),
+    schedulers: withPd((pd, deadlineMs) => pd.call(services.PD.methods.GetMembers, getMembers, deadlineMs)).pipe(
+      Effect.flatMap(({ members }) =>
+        Effect.forEach(
+          members.map(({ clientUrls }) => clientUrls[0]?.replace(/^\w+:\/\//, "") ?? ""),
+          (member) =>
+            Effect.map(
+              Effect.isSuccess(call(member, services.PD.methods.GetMembers, getMembers, answerMs)),
+              (answers) => ({
+                address: member,
+                answers
+              })
+            ),
+          { concurrency: "unbounded" }
+        )
+      ),
+      withSecurity
+    ),
+    note: (store, step, stopId = 0) =>
+      call(
+        store.address,
+        services.Backup.methods.NoteStop,
+        backuppb.NoteStopRequest.create({ node: address, step, stopId }),
+        step > backuppb.StopStep.Leave ? drainMs : answerMs
+      ).pipe(
+        Effect.catch(({ code }) =>
+          Effect.succeed(code === GrpcCode.unimplemented ? ("old" as const) : ("silent" as const))
+        ),
+        withSecurity
+      ),
+    // A leader of 0.13 includes raw keys only with the parameter `raw`.
+    flush: askLeader([address], {
+      method: "POST",
+      path: `/backups/flush?raw&to=${encodeURIComponent(to)}`,
+      timeoutMs: flushAnswerMs
+    }).pipe(
+      Effect.asVoid,
+      Effect.mapError(({ message }) => message),
+      withSecurity
+    )
+  }
+  return cluster
+})

@@ -1,0 +1,141 @@
+/** A clean stop or close under load leaves every acknowledged write in the archive, or fails. */
+import { expect, test } from "bun:test"
+import { renameSync, writeFileSync } from "node:fs"
+import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
+import { connect, open } from "../../src/index.ts"
+import { makePrograms } from "./programs.ts"
+
+const timeoutMs = 180_000
+const succeeds = (call: Promise<unknown>) =>
+  call.then(
+    () => true,
+    () => false
+  )
+const awaitFlush = (db) => awaitCondition("a flush", async () => (await succeeds(db.flushBackup())) || undefined)
+
+/** Writes raw keys and transactions until `end` is called, which returns the acknowledged keys. */
+const startLoad = (db) => {
+  const keys = { raw: [], txn: [] }
+  const load = { failed: 0, keys, isOver: false }
+  const writes = { raw: (key) => db.raw.put(key, "1"), txn: (key) => db.raw.transaction((tx) => tx.put(key, "1")) }
+  const loops = ["raw", "txn", "txn"].map(async (kind, loop) => {
+    for (let i = 0; !load.isOver; i++) {
+      if (await succeeds(writes[kind](`${loop}-${i}`))) keys[kind].push(`${loop}-${i}`)
+      else load.failed++
+      await Bun.sleep(0)
+    }
+  })
+  const more = () => {
+    const count = keys.txn.length
+    return awaitCondition("more writes", () => keys.txn.length > count + 20 || undefined)
+  }
+  const end = async () => {
+    load.isOver = true
+    await Promise.all(loops)
+    return keys
+  }
+  return { load, more, end }
+}
+
+const missingIn = async (archive: string, keys) => {
+  await using copy = await open()
+  await copy.restore(archive)
+  const missing = []
+  for (const key of keys.raw) if ((await copy.raw.get(key)) === undefined) missing.push(key)
+  for (const key of keys.txn) if ((await copy.raw.snapshot().get(key)) === undefined) missing.push(key)
+  return missing
+}
+
+const startNode = async (programs, peers: ReadonlyArray<string>, i: number, flags: ReadonlyArray<string>) => {
+  const node = programs.reefkv(["node", "--data", `node${i}`, "--host", peers[i], "--peers", peers.join(), ...flags])
+  await node.waitForLine(/^node of cluster/)
+  return node
+}
+
+test(
+  "three nodes stop one after the other under load: all exit with 0, and the archive has every write",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(3), programs.at("archive")]
+    const nodes = await Promise.all(peers.map((_, i) => startNode(programs, peers, i, ["--backup.to", to])))
+    await awaitCondition(
+      "three replicas",
+      async () => (await programs.ctl("--pd", peers.join(), "status")).code === 0 || undefined
+    )
+    await using db = await connect(peers, { timeoutMs: 10_000, onEvent() {} })
+    await awaitFlush(db)
+    const { end, load, more } = startLoad(db)
+    await more()
+    expect(await nodes[0].stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("other nodes continue") })
+    await more()
+    expect(load.failed).toBe(0)
+    const complete = { code: 0, stderr: expect.stringContaining("has all acknowledged writes") }
+    expect(await nodes[1].stop()).toMatchObject(complete)
+    const keys = await end()
+    expect(await nodes[2].stop()).toMatchObject(complete)
+    expect(await missingIn(to, keys)).toEqual([])
+  },
+  timeoutMs
+)
+
+test(
+  "a last node exits with 1 if its archive is unreachable, and with 0 if it has no backup",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(1), programs.at("archive")]
+    const node = await startNode(programs, peers, 0, ["--backup.to", to])
+    await using db = await connect(peers, { onEvent() {} })
+    await awaitFlush(db)
+    renameSync(to, `${to}.away`)
+    writeFileSync(to, "not a folder")
+    await db.raw.put("key", "1")
+    expect(await node.stop()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("may lack acknowledged writes")
+    })
+    expect(await (await startNode(programs, peers, 0, [])).stop()).toMatchObject({ code: 0 })
+  },
+  timeoutMs
+)
+
+test(
+  "close under load leaves every acknowledged write in the archive",
+  async () => {
+    await using programs = makePrograms()
+    const db = await open(programs.at("db"), { backup: { to: programs.at("archive") }, onEvent() {} })
+    const { end, more } = startLoad(db)
+    await more()
+    await db.close()
+    expect(await missingIn(programs.at("archive"), await end())).toEqual([])
+  },
+  timeoutMs
+)
+
+test(
+  "a keyspace without a backup fails its flush and the status, until a follower backs it up",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(1), programs.at("of-shop")]
+    const flags = ["--storage.api-version", "v2", "--schedule.max-replicas", "1", "--backup.to", programs.at("archive")]
+    await startNode(programs, peers, 0, flags)
+    await using usual = await connect(peers, { apiVersion: "V2", onEvent() {} })
+    await awaitFlush(usual)
+    const status = () => programs.ctl("--pd", peers[0], "status")
+    expect(await status()).toMatchObject({ code: 0 })
+    await fetch(`http://${peers[0]}/pd/api/v2/keyspaces`, { method: "POST", body: JSON.stringify({ name: "shop" }) })
+    await using shop = await connect(peers, { apiVersion: "V2", keyspace: "shop", onEvent() {} })
+    const omitted = "no continuous backup contains the keyspace shop"
+    await expect(shop.flushBackup()).rejects.toThrow(omitted)
+    expect(await shop.backupStatus()).toMatchObject({ state: "stopped", problem: expect.stringContaining(omitted) })
+    expect(await status()).toMatchObject({ code: 1, text: expect.stringContaining(omitted) })
+
+    programs.reefkv(["ctl", "--pd", peers[0], "--keyspace", "shop", "backup", to, "--follow"])
+    await awaitFlush(shop)
+    await shop.raw.put("raw", "1")
+    await shop.raw.transaction((tx) => tx.put("txn", "1"))
+    await shop.flushBackup()
+    expect(await missingIn(to, { raw: ["raw"], txn: ["txn"] })).toEqual([])
+    expect([(await shop.backupStatus()).to, (await status()).code]).toEqual([to, 0])
+  },
+  timeoutMs
+)
