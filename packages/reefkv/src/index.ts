@@ -48,6 +48,7 @@ export {
   type Explanation,
   type FieldOfType,
   type FieldOrFunction,
+  type FieldStep,
   type FindOptions,
   type Given,
   type GivenBound,
