@@ -15,7 +15,7 @@ const exampleCounts = {
   "../../../../docs/reference/reports.md": 1,
   [guide("adapters")]: 4,
   [guide("collections")]: 9,
-  [guide("deploys")]: 2,
+  [guide("deploys")]: 1,
   [guide("effect")]: 4,
   [guide("expiry")]: 1,
   [guide("from-sql")]: 6,
