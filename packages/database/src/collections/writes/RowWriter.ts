@@ -10,7 +10,8 @@ import type { AnyCollection, Shape } from "../shapes/shapes.ts"
 /** The part of a write that runs in its transaction. It runs again after a conflict. */
 export type Body<A> = (txn: KvTransaction, shape: Shape, store?: RowStore) => Promise<A>
 
-export type Mode = "put" | "insert"
+/** A "put" keeps what the schema does not know of the stored row, and a "replace" does not. */
+export type Mode = "put" | "replace" | "insert"
 
 export interface RowWriter {
   readonly access: ReadAccess

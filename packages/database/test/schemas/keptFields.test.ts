@@ -1,0 +1,207 @@
+/**
+ * Each sequence of calls in which an older program must keep what a newer one has stored, without being refused. The
+ * tests inspect only stored values, so they also hold for the previous release.
+ */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { type } from "arktype"
+import { Schema as S } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { collection, type Database, open, queue, UnrecoverableError, unchecked } from "../../../reefkv/src/index.ts"
+
+let db: Database
+beforeEach(async () => {
+  db = await open({ onEvent: () => {} })
+})
+afterEach(() => db.close())
+
+const ofZod = (object, name = z.string()) =>
+  object({ name, address: object({ city: z.string() }), lines: z.array(object({ n: z.number() })) })
+const ofValibot = () =>
+  v.object({ name: v.string(), address: v.object({ city: v.string() }), lines: v.array(v.object({ n: v.number() })) })
+const ofEffect = () =>
+  S.toStandardSchemaV1(
+    S.Struct({ name: S.String, address: S.Struct({ city: S.String }), lines: S.Array(S.Struct({ n: S.Number })) })
+  )
+const ofArktype = () => type({ name: "string", address: { city: "string" }, lines: type({ n: "number" }).array() })
+const later = z.string().refine(async () => true)
+const libraries = Object.entries({
+  zod: () => ofZod(z.object),
+  "strict zod": () => ofZod(z.strictObject),
+  "asynchronous zod": () => ofZod(z.object, later),
+  "zod with a transform": () => ofZod(z.object).transform((row) => ({ ...row })),
+  valibot: ofValibot,
+  arktype: ofArktype,
+  Effect: ofEffect,
+  "another library": () => ({ "~standard": { ...ofZod(z.object)["~standard"], vendor: "other" } })
+})
+
+const ada = { name: "Ada", plan: "paid", address: { city: "Oslo", country: "NO" }, lines: [{ n: 1, gift: true }] }
+const renamed = (row) => ({ ...row, name: "Eve" })
+const moved = (row) => ({
+  ...row,
+  address: { ...row.address, city: "Bodø" },
+  lines: row.lines.map((line) => ({ ...line, n: 2 }))
+})
+const picked = ({ address, lines }) => ({ name: "Eve", address, lines })
+const define = (value, options = {}, name = "users") => collection(name, { key: [Number], value, ...options })
+
+/** The calls on a table whose row 1 is `ada`, the key to inspect afterwards, and the row that it must have. */
+const rowSequences = Object.entries({
+  patch: [(users) => users.patch(1, { name: "Eve" }), 1, renamed(ada)],
+  "patch with a spread object": [
+    async (users) => users.patch(1, { address: moved(await users.get(1)).address }),
+    1,
+    { ...moved(ada), lines: ada.lines }
+  ],
+  "update with spreads": [(users) => users.update(1, moved), 1, moved(ada)],
+  "update without a spread": [(users) => users.update(1, picked), 1, renamed(ada)],
+  "update in place": [(users) => users.update(1, (row) => Object.assign(row, { name: "Eve" })), 1, renamed(ada)],
+  upsert: [(users) => users.upsert(1, moved), 1, moved(ada)],
+  "update of a list": [(users) => users.list().update(moved), 1, moved(ada)],
+  "patch of a list": [(users) => users.list().patch({ name: "Eve" }), 1, renamed(ada)],
+  "put of the object": [
+    async (users) => users.put(1, Object.assign(await users.get(1), { name: "Eve" })),
+    1,
+    renamed(ada)
+  ],
+  "put of a spread": [async (users) => users.put(1, renamed(await users.get(1))), 1, renamed(ada)],
+  "put of nested spreads": [async (users) => users.put(1, moved(await users.get(1))), 1, moved(ada)],
+  "put after JSON": [
+    async (users) => users.put(1, moved(JSON.parse(JSON.stringify(await users.get(1))))),
+    1,
+    moved(ada)
+  ],
+  "put of a newer program's JSON": [(users) => users.put(1, moved(structuredClone(ada))), 1, moved(ada)],
+  "put of an update's result": [
+    async (users) => users.put(1, moved(await users.update(1, (row) => row))),
+    1,
+    moved(ada)
+  ],
+  "putMany of a list": [
+    async (users) => users.putMany((await users.list().toArray()).map(([key, row]) => [key, moved(row)])),
+    1,
+    moved(ada)
+  ],
+  "put under another key": [async (users) => users.put(2, await users.get(1)), 2, ada],
+  "put over another row": [
+    async (users) => {
+      await users.put(2, { name: "Bob", address: { city: "Rome" }, lines: [] })
+      await users.put(2, await users.get(1))
+    },
+    2,
+    ada
+  ],
+  "putMany under another key": [async (users) => users.putMany([[2, await users.get(1)]]), 2, ada],
+  "insertMany under another key": [async (users) => users.insertMany([[2, (await users.list().values())[0]]]), 2, ada],
+  "upsert under another key": [
+    async (users) => {
+      const row = await users.get(1)
+      await users.upsert(2, () => row)
+    },
+    2,
+    ada
+  ],
+  "delete, then insert": [
+    async (users) => {
+      const row = await users.get(1)
+      await users.delete(1)
+      await users.insert(1, row)
+    },
+    1,
+    ada
+  ]
+})
+
+describe.each(libraries)("%s", (_, schemaOf) => {
+  test.each(rowSequences)("%s", async (_, [calls, key, expected]) => {
+    for (const [i, options] of [{}, { index: ["name"] }, { onWrite: (value) => value }].entries()) {
+      const [users, raw] = [define(schemaOf(), options, `users${i}`), db.in(define(unchecked(), options, `users${i}`))]
+      for (const write of [() => calls(db.in(users)), () => db.transaction((tx) => calls(tx.in(users)))]) {
+        await raw.delete(2)
+        await raw.put(1, ada)
+        await write()
+        expect(await raw.get(key)).toEqual(expected)
+      }
+    }
+  })
+
+  test("load, copyFrom, a definition that is built anew, and a collection that accepts the fields", async () => {
+    const [users, raw] = [db.in(define(schemaOf())), (name) => db.in(define(unchecked(), {}, name))]
+    await raw().put(1, ada)
+    const row = await users.get(1)
+    await users.load(
+      [
+        [1, moved(row)],
+        [2, row]
+      ],
+      { overwrite: true }
+    )
+    await db.in(define(schemaOf())).put(2, renamed(await users.get(2)))
+    await db.in(define(schemaOf(), {}, "copy")).copyFrom(users)
+    expect(await raw("copy").list().values()).toEqual([moved(ada), renamed(ada)])
+    await raw("archive").put(1, row)
+    await raw("archive").upsert(2, () => row)
+    expect(await raw("archive").list().values()).toEqual([ada, ada])
+  })
+
+  test("a copy under another key keeps the nested objects of a read", async () => {
+    await db.in(define(unchecked())).put(1, ada)
+    const users = db.in(define(schemaOf()))
+    await users.insert(2, picked(await users.get(1)))
+    expect(await db.in(define(unchecked())).get(2)).toEqual(picked(ada))
+  })
+
+  const raw = (name) => db.in(queue(name, { value: unchecked() }))
+  const valuesOf = async (listed) => (await Array.fromAsync(listed)).map(({ value }) => value)
+  /** Runs `handle` for one message `ada`. */
+  const handled = async (jobs, handle) => {
+    await raw("jobs").send(ada)
+    const { promise, reject, resolve } = Promise.withResolvers()
+    const consumer = db.in(jobs).consume((job) => handle(job).then(resolve, reject))
+    await promise
+    await consumer.stop()
+  }
+
+  test("a job sends its value on, or runs again", async () => {
+    const schema = schemaOf()
+    const [jobs, next] = [queue("jobs", { value: schema }), queue("next", { value: schema })]
+    await handled(jobs, async ({ again, value }) => {
+      await db.in(next).send(value)
+      await db.in(next).send(moved(value))
+      await db.transaction((tx) => tx.in(next).send(renamed(value)))
+      await db.in(next).send({ name: "Bob", address: { city: "Rome" }, lines: [] })
+      await db.in(next).repeat("daily", moved(value), { cron: "0 0 1 1 *" })
+      await again(moved(value), { delay: "1h" })
+    })
+    const bob = { name: "Bob", address: { city: "Rome" }, lines: [] }
+    expect(await valuesOf(raw("next").waiting())).toEqual([ada, moved(ada), renamed(ada), bob])
+    expect(await valuesOf(await raw("next").repeating())).toEqual([moved(ada)])
+    expect(await valuesOf(raw("jobs").delayed())).toEqual([moved(ada)])
+  })
+
+  test("a dead letter or a listed message is sent again, and a schedule is set again", async () => {
+    const jobs = db.in(queue("jobs", { value: schemaOf() }))
+    await raw("jobs").send(ada)
+    const started = Promise.withResolvers()
+    const consumer = jobs.consume(() => {
+      started.resolve()
+      throw new UnrecoverableError("no")
+    })
+    await started.promise
+    await consumer.stop()
+    await jobs.send((await valuesOf(jobs.dead()))[0])
+    await jobs.send((await valuesOf(jobs.waiting()))[0])
+    expect(await valuesOf(raw("jobs").waiting())).toEqual([ada, ada])
+    await raw("jobs").repeat("daily", ada, { cron: "0 0 1 1 *" })
+    await jobs.repeat("daily", (await valuesOf(await jobs.repeating()))[0], { cron: "0 0 2 1 *" })
+    expect(await valuesOf(await raw("jobs").repeating())).toEqual([ada])
+  })
+})
+
+test("a newer definition of the collection stores the fields of a row that the older one has read", async () => {
+  const newer = db.in(define(ofZod(z.object).extend({ plan: z.string().default("free") })))
+  await newer.put(1, ada)
+  await newer.put(2, await db.in(define(ofZod(z.object))).get(1))
+  expect((await newer.get(2)).plan).toBe("paid")
+})
