@@ -2,6 +2,7 @@
  * Exports the rows of a collection as text from one snapshot, either as they are stored or as a definition reads them.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
+import { realClock } from "@reefkv/database/internal"
 import {
   type AnyCollection,
   checkFit,
@@ -9,7 +10,8 @@ import {
   PageSize,
   readPage,
   readShape,
-  readValue
+  UnstoredValues,
+  valueWithTimes
 } from "@reefkv/database/internal/rows"
 import {
   decodeValue,
@@ -42,7 +44,8 @@ const pagesOf = async function* (
   snapshot: KvSnapshot,
   name: string,
   keyTypes: ReadonlyArray<string>,
-  definition: AnyCollection | undefined
+  definition: AnyCollection | undefined,
+  unstored: UnstoredValues
 ): AsyncGenerator<ReadonlyArray<ExportedRow>> {
   const size = new PageSize(pageRowsMax)
   const outline = outlineIn(definition)
@@ -56,7 +59,7 @@ const pagesOf = async function* (
       if (await hasExpired(stored, row, snapshot)) continue
       const key = unpackKey(stored, keyTypes, prefix.length)
       try {
-        const value = definition === undefined ? decodeValue(row.encoded) : await readValue(definition, row, stored)
+        const value = definition === undefined ? decodeValue(row.encoded) : await valueWithTimes(definition, row, stored, { unstored }, { mayRecord: false })
         const misfits =
           definition === undefined ? [] : (await misfitsOf(outline, value)).map(([path]) => fieldAt(value, path))
         const digests = hasDigests || misfits.length > 0 ? digestsOf(outline, value, misfits) : undefined
@@ -87,7 +90,8 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
     if (shape === undefined) throw new BadInput(`${shown(name)} is not a collection. \`ctl backup\` copies all data`)
     await refuseQueue(snapshot, name, shape)
     if (definition !== undefined) checkFit(shape, definition)
-    const pages = () => pagesOf(snapshot, name, shape.key, definition)
+    const unstored = new UnstoredValues(store, realClock, Number.POSITIVE_INFINITY)
+    const pages = () => pagesOf(snapshot, name, shape.key, definition, unstored)
     const serial = await snapshot.get(serialKey(name))
     const lastId = serial === undefined ? undefined : Number(decodeValue(serial))
     let count = 0

@@ -96,6 +96,9 @@ export const tried = (schema: Schema, input: unknown): Result | Promise<Result> 
   }
 }
 
+export const pathOf = ({ path = [] }: StandardSchemaV1.Issue): Array<PropertyKey> =>
+  Array.from(path, (part) => (typeof part === "object" ? part.key : part))
+
 /** Calls `next` with the value: synchronously, or after awaiting the value if it is a promise. */
 export const andThen = <A, B>(value: A | Promise<A>, next: (value: A) => B | Promise<B>): B | Promise<B> =>
   value instanceof Promise ? value.then(next) : next(value)

@@ -39,11 +39,9 @@ export const mayHaveDefaults: (part: Part) => boolean = memoized((part) =>
   mayHave(part, ({ isDefault }) => isDefault !== false)
 )
 
-/** False if it is known that the schema leaves its own output as it is. */
+/** False if the schema is known to have no transform and no fallback. */
 export const mayTransform: (schema: Schema) => boolean = memoized(
-  (schema) =>
-    !isUnchecked(schema) &&
-    mayHave(partOf(schema), ({ isDefault, hasTransform }) => isDefault === undefined || hasTransform === true)
+  (schema) => !isUnchecked(schema) && mayHave(partOf(schema), (one) => Boolean(one.hasTransform || one.mayAdd))
 )
 
 /**

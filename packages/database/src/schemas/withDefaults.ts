@@ -13,8 +13,11 @@ export type Fields = Record<string, unknown>
 export const isFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && (value.constructor === Object || kindOf(value) === "Object")
 
-/** The parts that were added to a value, with their paths. All elements of an array share one path. */
-export type Added = Array<readonly [path: ReadonlyArray<string>, part: unknown]>
+/**
+ * The parts that were added to a value, with their paths and the objects that hold them. All elements of an array share
+ * one path.
+ */
+export type Added = Array<readonly [path: ReadonlyArray<string>, part: unknown, holder?: Fields]>
 
 /** A path as a linked list that starts at the last step, so that adding a step copies nothing. */
 type Trail = { readonly step: string; readonly parent: Trail } | undefined
@@ -208,7 +211,7 @@ const addAbsent = (value: unknown, output: unknown, added?: Added, parent?: Trai
       // reads.
       else if (output[name] !== undefined) {
         value[name] = copyOf(output[name])
-        added?.push([[...stepsTo(parent), name], value[name]])
+        added?.push([[...stepsTo(parent), name], value[name], value])
       }
     }
   }

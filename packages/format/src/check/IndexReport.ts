@@ -10,9 +10,9 @@ export interface IndexFault {
    * - `stale`: an index entry matches no value of any row.
    * - `duplicate`: another row has the same value in a unique index.
    * - `missing-expiry`: the row would never be deleted after its TTL.
-   * - `generated`: the row lacks a field whose default differs at each read.
-   * - `invalid`: the row cannot be read, its value cannot be indexed, or its migrations leave a required field missing
-   *   or with the wrong basic type.
+   * - `generated`: a read of the row fails, because a default or a migration would give it a random value.
+   * - `invalid`: the row cannot be read, its value cannot be indexed, its migrations leave a required field missing
+   *   or with the wrong basic type, or the schema would change one of its stored fields.
    */
   readonly type: "missing" | "stale" | "duplicate" | "missing-expiry" | "generated" | "invalid"
   /** The key of the row. */

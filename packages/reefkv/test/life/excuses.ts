@@ -6,8 +6,6 @@ export const isPlanned = ({ collection, error, field, message, queue, type }) =>
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
-  // The released data has rows from before the migration of `people`, which no step repairs.
-  if (type === "value-not-stored") return collection === "people" && field === ""
   // A put of version 1 replaces the whole row, as in the model, and with it the fields that version 2 has added.
   if (type === "field-dropped") return collection === "members" && ["plan", "address", "tags"].includes(field)
   // A new version can search before its first write has added the index.

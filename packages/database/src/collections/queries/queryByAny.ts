@@ -18,7 +18,7 @@ import type { Scope } from "../keys/cursors.ts"
 import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { checkIterable, isKeyOf } from "../keys/rowKeys.ts"
-import { valueToStore } from "../rows/readValue.ts"
+import { valueWithTimes } from "../rows/readValue.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import { directFor, expiredKeys } from "./countKeys.ts"
 import { MergedEntries, type ReadMore, requestsMax } from "./MergedEntries.ts"
@@ -82,7 +82,7 @@ export const queryByAny = (
       const { hasPaths, index, isLiteral } = await storedIndexOf(shapes, view, whole)
       const has = async ([key, row]: Listed): Promise<boolean> => {
         const packed = key.subarray(rows.length)
-        const value = await valueToStore(definition, row, key)
+        const value = await valueWithTimes(definition, row, key, shapes)
         return sortKeysOf(collection, { field: whole.name, isLiteral }, value, packed).some((sortKey) =>
           wanted.has(mapKey(sortKey.subarray(0, -packed.length)))
         )

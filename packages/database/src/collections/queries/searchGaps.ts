@@ -20,7 +20,7 @@ import { PageSize } from "../../store/PageSize.ts"
 import { rowIn } from "../../store/storedRows.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
-import { valueToStore } from "../rows/readValue.ts"
+import { valueWithTimes } from "../rows/readValue.ts"
 import { valuesFrom } from "../shapes/indexDefaults.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import type { FieldDefault } from "../shapes/Target.ts"
@@ -131,7 +131,7 @@ export const gapsFor = async (
     for (const [i, key] of keys.entries()) {
       const packed = key.subarray(rows.length)
       const row = await rowIn(key, values[i], reader)
-      const sortKey = row && lowest.of(await valueToStore(definition, row, key), packed)
+      const sortKey = row && lowest.of(await valueWithTimes(definition, row, key, shapes), packed)
       if (sortKey !== undefined) hits.push({ packed, sortKey: join(storedHead, sortKey.subarray(head.length)) })
     }
   }

@@ -31,7 +31,7 @@ import { read, storable, tryReadIndex } from "../../store/read.ts"
 import { hasExpired, scanRows } from "../../store/storedRows.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
-import { valueToStore } from "../rows/readValue.ts"
+import { valueWithTimes } from "../rows/readValue.ts"
 import type { AnyCollection, ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import type { Listed } from "./Query.ts"
 import type { Search } from "./Search.ts"
@@ -241,7 +241,7 @@ export const searchIndex = async function* (
     const readHits = () =>
       ready
         ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
-        : hitsInRows(reader, { ...search, range }, size, lowest)
+        : hitsInRows(shapes, reader, { ...search, range }, size, lowest)
     // The async wrapper turns a synchronous exception of the read into a rejection, so that a rejection of `checking`
     // is still handled.
     const reading = checking ? Promise.all([(async () => readHits())(), checking]).then(([hits]) => hits) : readHits()
@@ -324,6 +324,7 @@ export const hitsOf = (
 
 /** Like `hitsInIndex`, but scans all rows. Used as long as the index is not ready. */
 const hitsInRows = async (
+  shapes: Shapes,
   reader: KvSnapshot,
   search: Search,
   limit: number,
@@ -341,7 +342,7 @@ const hitsInRows = async (
     localProcess.budget?.onRows(page.length)
     for (const [key, row] of page) {
       const packed = key.subarray(rows.length)
-      const value = await valueToStore(definition, row, key)
+      const value = await valueWithTimes(definition, row, key, shapes)
       const entry = lowest.of(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
       if (hits.push({ entry, sortKey: entry, packed }) >= 2 * limit) hits = first(hits)

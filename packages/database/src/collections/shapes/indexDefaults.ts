@@ -13,7 +13,9 @@ import {
   valuesAt
 } from "@reefkv/format/internal"
 import { isEqual, orElse } from "../../schemas/compare.ts"
-import { hasNearTime } from "../../schemas/generated.ts"
+import { sampleOfDefault } from "../../schemas/generated.ts"
+import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"
+import { elementIn, fieldIn, hasTransform } from "../../schemas/Outline.ts"
 import { partOf } from "../../schemas/libraries.ts"
 import type { Schema } from "../../schemas/parts.ts"
 import { requiresInput } from "../../schemas/requiredInput.ts"
@@ -23,15 +25,10 @@ import { fieldsOf } from "../definitions/indexEntries.ts"
 import { type StoredShape, writtenVersionOf } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
 
-/**
- * How often a default is called to find out whether it is constant. A default with two equally likely values is
- * mistaken for a constant once in 65,536 times.
- */
-const callsMax = 16
-
 interface Tried extends ValueSource {
   readonly value?: unknown
   readonly isGenerated?: boolean
+  readonly isTimed?: boolean
 }
 
 /** Returns the values of the field or path in the row, or undefined if the row's structure does not fit the path. */
@@ -55,14 +52,11 @@ export const fieldDefaultsOf = async (
   for (const source of valueSourcesOf(schema)) {
     const { make, steps } = source
     if (make === undefined) all.push(source)
-    const value = await make?.()
-    if (make === undefined || value === undefined || value === null) continue
-    let isGenerated = false
-    for (let i = 0; i < callsMax && !isGenerated; i++) isGenerated = !isEqual(value, await make())
-    all.push({ ...source, value: orElse(() => copyOf(value), undefined), isGenerated })
+    const { kind, value } = await sampleOfDefault(source)
+    if (value === undefined || value === null) continue
+    all.push({ ...source, value: orElse(() => copyOf(value), undefined), isGenerated: kind === "random", isTimed: kind === "clock" })
     const field = pathOf(steps, steps.length)
-    const mayChange = isGenerated || hasNearTime(value)
-    if (mayChange && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)
+    if (kind !== "constant" && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)
   }
   return [...fields].flatMap((field) => defaultOf(field, all) ?? [])
 }
@@ -84,7 +78,7 @@ const defaultOf = (field: string, all: ReadonlyArray<Tried>): FieldDefault | und
   const sources = names.map((name, i) => `${name}.${names.slice(0, i).filter((one) => one === name).length}`)
   const without = { field, sources, constants: [], isDefault: found.some(({ isDefault }) => isDefault) }
   if (found.some(({ isGenerated }) => isGenerated)) return { ...without, kind: "generated" }
-  if (found.some(({ value }) => hasNearTime(value))) return { ...without, kind: "timed" }
+  if (found.some(({ isTimed }) => isTimed)) return { ...without, kind: "timed" }
   if (found.every(({ make }) => make === undefined)) return { ...without, kind: "transformed" }
   if (found.some(({ isConditional, make }) => isConditional || make === undefined))
     return { ...without, kind: "conditional" }
@@ -169,4 +163,15 @@ export const defaultedWith = (
   })
   if (changed.length === 0) return undefined
   return [...(shape.defaulted ?? []).filter(({ field }) => !changed.some((one) => one.field === field)), ...changed]
+}
+
+/** Returns whether a transform may compute the field for new rows, although old rows lack it. */
+export const mayBeComputed = (schema: Schema, field: string): boolean => {
+  let outline = inputOutlineOf(schema)
+  for (const step of stepsOf(field) ?? [field]) {
+    if (outline === undefined || hasTransform(outline)) return outline !== undefined
+    const objects = outline().filter((option) => option.type === "object")
+    outline = step === eachElement ? elementIn(outline, "array") : fieldIn(objects, step)
+  }
+  return false
 }

@@ -67,7 +67,7 @@ export const makeTableReader = <K extends Key, I, O, F extends IndexFields, Writ
       return use(view)
     })
   const listed = (found: Query, options: FindOptions<K, O>): List<K, O> & Writes => {
-    const given = selectionOf(definition, options, access.shapes.missing)
+    const given = selectionOf(definition, options, access.shapes)
     const sorted = isSorted(options) ? sortedQuery(shapes, definition, found, given, options) : undefined
     const query = sorted?.query ?? found
     const selection = sorted?.selection ?? given

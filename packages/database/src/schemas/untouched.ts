@@ -1,0 +1,89 @@
+/**
+ * A write never changes a stored field that the caller did not touch. A schema could do that to a row that an earlier
+ * schema has written, so such a write is refused. Computed fields are exempt, because the schema is their only source.
+ */
+import type { CollectionErrorDetails } from "../errors/errors.ts"
+import { isEqual } from "./compare.ts"
+import { deepCopyOf, takenCopyOf } from "./copies.ts"
+import { differencesOf } from "./differenceOf.ts"
+import { hasNearTime, isBetween } from "./generated.ts"
+import { partAt } from "./leaves.ts"
+import { outputFor, type Schema } from "./Part.ts"
+import { mayTransform } from "./parts.ts"
+import { outlineAt, valueAt, without } from "./paths.ts"
+import { rewritten } from "./rewritten.ts"
+import { awaited, type Steps } from "./steps.ts"
+import { inDoubt } from "./validated.ts"
+
+type Path = ReadonlyArray<string>
+
+const problem =
+  "was not changed by this write, but the schema would change its stored value. Write that field too. db.checkIndexes(collection) lists such rows"
+
+/** Works like `rewritten`, but refuses to change an untouched field. The fields in `touched` are always new input. */
+export function* rewrittenInPart(
+  schema: Schema,
+  stored: unknown,
+  change: (visible: unknown) => unknown,
+  details: CollectionErrorDetails,
+  touched: ReadonlyArray<string> = []
+): Steps<unknown> {
+  if (!mayTransform(schema)) return yield* rewritten(schema, stored, change, details)
+  let before: unknown
+  let given: unknown
+  const watched = (visible: unknown) => {
+    before = deepCopyOf(visible)
+    const next = change(visible)
+    given = takenCopyOf(next)
+    return next
+  }
+  const output = yield* rewritten(schema, stored, watched, details)
+  const path = yield* changedPathOf(schema, before, given, output, touched)
+  if (path !== undefined) throw inDoubt(path, problem, details)
+  return output
+}
+
+/** Returns the path of a field that the schema would change in this stored value, if there is one. */
+export function* unsettledPathOf(schema: Schema, visible: unknown): Steps<Path | undefined> {
+  const output = mayTransform(schema) ? yield* awaited(outputFor(schema, deepCopyOf(visible))) : undefined
+  return output === undefined ? undefined : yield* changedPathOf(schema, visible, visible, output, [])
+}
+
+/** The longest time between the schema's reading of the clock and the end of its run. */
+const justNowMs = { before: 60_000, after: 1_000 }
+
+function* changedPathOf(schema: Schema, before: unknown, given: unknown, output: unknown, touched: Path): Steps<Path | undefined> {
+  const outputOf = (input: unknown) => awaited(outputFor(schema, input))
+  let unchanged: { readonly output: unknown } | undefined
+  for (const path of differencesOf(given, output)) {
+    const [old, next] = [valueAt(given, path), valueAt(output, path)]
+    const isTouched = old === undefined || touched.includes(path[0]!)
+    const storedPath = isTouched ? undefined : storedPathOf(before, given, path)
+    const outline = storedPath && outlineAt(schema, given, path)
+    if (storedPath === undefined || outline === undefined) continue
+    const isConverted = outline().some(({ hasTransform, part }) => hasTransform === true || part?.mayRepair === true)
+    // The change follows from the touched fields if the schema does not make it without them.
+    unchanged ??= { output: yield* outputOf(deepCopyOf(before)) }
+    const alone = valueAt(unchanged.output, storedPath)
+    if (isEqual(alone, old) || (!isConverted && !isBetween(next, alone, valueAt(yield* outputOf(deepCopyOf(given)), path)))) continue
+    if (hasNearTime(next, justNowMs)) continue
+    // A field is computed if the schema gives it the same value when the input lacks it.
+    if ((isConverted && !hasNearTime(next)) || Array.isArray(valueAt(given, path.slice(0, -1)))) return path
+    const computed = valueAt(yield* outputOf(without(given, [path])), path)
+    if (computed === undefined || !isBetween(next, computed, valueAt(yield* outputOf(deepCopyOf(given)), path))) return path
+  }
+  return undefined
+}
+
+/**
+ * Returns the path at which the stored value has this part of the given value, or undefined if the caller has changed
+ * the part. An element of an array may have moved.
+ */
+const storedPathOf = (stored: unknown, given: unknown, [step, ...rest]: Path): Path | undefined => {
+  if (step === undefined) return differencesOf(stored, given).next().done ? [] : undefined
+  const part = partAt(given, step)
+  const moved = Array.isArray(stored) ? stored.findIndex((one) => differencesOf(one, part).next().done) : -1
+  const at = moved < 0 ? step : String(moved)
+  const inner = storedPathOf(partAt(stored, at), part, rest)
+  return inner && [at, ...inner]
+}
