@@ -59,7 +59,10 @@ const pagesOf = async function* (
       if (await hasExpired(stored, row, snapshot)) continue
       const key = unpackKey(stored, keyTypes, prefix.length)
       try {
-        const value = definition === undefined ? decodeValue(row.encoded) : await valueWithTimes(definition, row, stored, { unstored }, { mayRecord: false })
+        const value =
+          definition === undefined
+            ? decodeValue(row.encoded)
+            : await valueWithTimes(definition, row, stored, { unstored }, { mayRecord: false })
         const misfits =
           definition === undefined ? [] : (await misfitsOf(outline, value)).map(([path]) => fieldAt(value, path))
         const digests = hasDigests || misfits.length > 0 ? digestsOf(outline, value, misfits) : undefined

@@ -26,7 +26,11 @@ export const hasNearTime = (value: unknown, { after, before } = nearMs): boolean
   if (typeof value === "string") return /^\d{4}-\d\d-\d\d/.test(value) && isNear(Date.parse(value))
   if (typeof value === "number" || typeof value === "bigint")
     return isNear(Number(value)) || isNear(Number(value) * 1000)
-  return typeof value === "object" && value !== null && Object.values(value).some((one) => hasNearTime(one, { after, before }))
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    Object.values(value).some((one) => hasNearTime(one, { after, before }))
+  )
 }
 
 /** Splits a time into its numbers and the text around them. */
@@ -57,7 +61,7 @@ const ticksMax = 8
  */
 export function* randomPathOf(make: () => unknown, first: unknown, startMs: number): Steps<Array<string> | undefined> {
   const values = [first]
-  for (let fromMs = startMs; ; ) {
+  for (let fromMs = startMs; ;) {
     const nextMs = nowMs()
     values.push(yield* awaited(make()))
     const path = differencesOf(values.at(-2), values.at(-1)).next().value

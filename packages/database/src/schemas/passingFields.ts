@@ -91,9 +91,11 @@ const variantsBy = memoized((_: Schema) => new Map<string, Schema>())
  */
 export const passingFields = async (schema: Schema, names: ReadonlyArray<string>): Promise<Schema> => {
   const [variants, id] = [variantsBy(schema), JSON.stringify(names)]
-  const variant = variants.get(id) ?? Object.create(schema, {
-    "~standard": { value: (await variantOf(schema, new Set(names)))["~standard"] }
-  })
+  const variant =
+    variants.get(id) ??
+    Object.create(schema, {
+      "~standard": { value: (await variantOf(schema, new Set(names)))["~standard"] }
+    })
   if (variants.size >= variantsMax) variants.clear()
   variants.set(id, variant)
   return variant

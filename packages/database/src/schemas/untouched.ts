@@ -52,7 +52,13 @@ export function* unsettledPathOf(schema: Schema, visible: unknown): Steps<Path |
 /** The longest time between the schema's reading of the clock and the end of its run. */
 const justNowMs = { before: 60_000, after: 1_000 }
 
-function* changedPathOf(schema: Schema, before: unknown, given: unknown, output: unknown, touched: Path): Steps<Path | undefined> {
+function* changedPathOf(
+  schema: Schema,
+  before: unknown,
+  given: unknown,
+  output: unknown,
+  touched: Path
+): Steps<Path | undefined> {
   const outputOf = (input: unknown) => awaited(outputFor(schema, input))
   let unchanged: { readonly output: unknown } | undefined
   for (const path of differencesOf(given, output)) {
@@ -65,12 +71,17 @@ function* changedPathOf(schema: Schema, before: unknown, given: unknown, output:
     // The change follows from the touched fields if the schema does not make it without them.
     unchanged ??= { output: yield* outputOf(deepCopyOf(before)) }
     const alone = valueAt(unchanged.output, storedPath)
-    if (isEqual(alone, old) || (!isConverted && !isBetween(next, alone, valueAt(yield* outputOf(deepCopyOf(given)), path)))) continue
+    if (
+      isEqual(alone, old) ||
+      (!isConverted && !isBetween(next, alone, valueAt(yield* outputOf(deepCopyOf(given)), path)))
+    )
+      continue
     if (hasNearTime(next, justNowMs)) continue
     // A field is computed if the schema gives it the same value when the input lacks it.
     if ((isConverted && !hasNearTime(next)) || Array.isArray(valueAt(given, path.slice(0, -1)))) return path
     const computed = valueAt(yield* outputOf(without(given, [path])), path)
-    if (computed === undefined || !isBetween(next, computed, valueAt(yield* outputOf(deepCopyOf(given)), path))) return path
+    if (computed === undefined || !isBetween(next, computed, valueAt(yield* outputOf(deepCopyOf(given)), path)))
+      return path
   }
   return undefined
 }

@@ -15,8 +15,8 @@ import {
 import { isEqual, orElse } from "../../schemas/compare.ts"
 import { sampleOfDefault } from "../../schemas/generated.ts"
 import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"
-import { elementIn, fieldIn, hasTransform } from "../../schemas/Outline.ts"
 import { partOf } from "../../schemas/libraries.ts"
+import { elementIn, fieldIn, hasTransform } from "../../schemas/Outline.ts"
 import type { Schema } from "../../schemas/parts.ts"
 import { requiresInput } from "../../schemas/requiredInput.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../../schemas/valueSources.ts"
@@ -54,7 +54,12 @@ export const fieldDefaultsOf = async (
     if (make === undefined) all.push(source)
     const { kind, value } = await sampleOfDefault(source)
     if (value === undefined || value === null) continue
-    all.push({ ...source, value: orElse(() => copyOf(value), undefined), isGenerated: kind === "random", isTimed: kind === "clock" })
+    all.push({
+      ...source,
+      value: orElse(() => copyOf(value), undefined),
+      isGenerated: kind === "random",
+      isTimed: kind === "clock"
+    })
     const field = pathOf(steps, steps.length)
     if (kind !== "constant" && !steps.includes(eachValue) && isEqual(stepsOf(field), steps)) fields.add(field)
   }
