@@ -43,6 +43,15 @@ const optionGuards: ReadonlyArray<unknown> = [
   ["upgrade_reefkv", { toString: null }]
 ]
 
+/**
+ * Stops the writes of releases that do not know the field `converting`, in the same way as the guard of foldsInShape.ts.
+ */
+const conversionGuard = '["","wait",reefkv_refuses_writes_until_db_indexed_has_converted_the_rows,""]/i'
+
+/** Adds the guard of a conversion to a shape that needs it. */
+const withConversionGuard = <Shape extends Indexes>(shape: Shape & { readonly converting?: string }): Shape =>
+  shape.converting === undefined ? shape : { ...shape, index: [conversionGuard, ...shape.index] }
+
 interface WithPaths {
   readonly paths?: ReadonlyArray<{ readonly field: string; readonly isWhole: boolean }>
 }
@@ -71,7 +80,7 @@ export const isLiteralInShape = ({ literal }: WithLiterals, name: string): boole
  * Converts a shape to its stored form, with guards. A shape without an index on a path or with options is unchanged.
  */
 export const withGuards = <Shape extends Indexes>(plain: Shape & WithLiterals): object => {
-  const shape = withFoldGuard(plain)
+  const shape = withFoldGuard(withConversionGuard(plain))
   const withOptions = indexesWhere(shape, hasOptions)
   if (withOptions.length === 0) return withPathGuards(shape)
   const others = indexesExcept(shape, hasOptions)
@@ -87,7 +96,13 @@ export const withoutGuards = <Shape extends Indexes>(stored: Shape & WithPaths &
   const { withOptions: _, ...shape } = withoutPathGuards<Shape & WithOptions>({ ...stored, index })
   // The compiler does not see that a shape without `withOptions` is still a shape.
   const rest = shape as unknown as Shape & WithLiterals
-  return withoutFoldGuard({ ...rest, ...indexesPlus(rest, withOptions) })
+  return withoutFoldGuard({
+    ...rest,
+    ...indexesPlus(
+      rest,
+      withOptions.filter(({ field }) => field !== conversionGuard)
+    )
+  })
 }
 
 const withPathGuards = <Shape extends Indexes>({ literal = [], ...shape }: Shape & WithLiterals): object => {

@@ -1,6 +1,7 @@
 /** The rare changes that loadChanges.ts imports on demand. */
 export { findOrphans } from "../collections/references/findOrphans.ts"
 export { downgrade, downgradeTargetOf, upgrade } from "../collections/schemaChanges/changeVersion.ts"
+export { convertAfter } from "../collections/schemaChanges/convertRows.ts"
 export { dropReference } from "../collections/schemaChanges/dropReference.ts"
 export { deleteCounters } from "../counters/deleteCounters.ts"
 export { downgradeQueue, upgradeQueue } from "../queues/changeMessageVersion.ts"

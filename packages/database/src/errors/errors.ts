@@ -38,7 +38,7 @@ export const KvError: {
  * - `missing-parent`: the row refers to a row that does not exist.
  * - `has-children`: another row refers to the row that was to be deleted.
  * - `other-shape`: the stored collection has different key types, more migrations than this definition, or the format of
- *   a later release.
+ *   a later release. Or no stored index can keep a field of this definition unique.
  *
  * Nothing was written in any of these cases, unless the error has `rowsChanged`.
  */

@@ -12,15 +12,8 @@ import {
   shownReference,
   unchangedSince
 } from "../definitions/references.ts"
-import {
-  type AnyCollection,
-  checkFit,
-  checkKeyTypes,
-  type Demands,
-  demandsOf,
-  firstShapeOf,
-  isFreshIn
-} from "./fitShape.ts"
+import { type AnyCollection, checkFit, checkKeyTypes, type Demands, demandsOf, isFreshIn } from "./fitShape.ts"
+import { firstShapeOf } from "./shapeAdditions.ts"
 import {
   indexesIn,
   isDroppedIn,

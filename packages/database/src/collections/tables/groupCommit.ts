@@ -16,6 +16,7 @@ import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../errors/errors.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
+import { NotFilled } from "../shapes/UnfilledUnique.ts"
 import type { Body } from "../writes/RowWriter.ts"
 import { explainIndexError } from "./explainIndexError.ts"
 
@@ -54,7 +55,8 @@ export const withGroupCommit = <A>(
       for (const [position, follower] of followers) {
         const { apply, store } = staged(txn)
         const [settled] = (await Promise.race([Promise.allSettled([follower.body(txn, shape, store)]), timeout])) ?? []
-        if (settled === undefined) break
+        // A follower that must wait for an index does so in its own turn.
+        if (settled === undefined || (settled.status === "rejected" && settled.reason instanceof NotFilled)) break
         if (settled.status === "fulfilled") {
           outcomes.set(position, () => settled.value)
           apply()
