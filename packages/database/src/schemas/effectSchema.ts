@@ -18,6 +18,7 @@ type Compile = (ast: Ast) => Parser
 
 interface Ast {
   readonly _tag: string
+  readonly context?: { readonly isOptional: boolean }
   readonly encoding?: ReadonlyArray<{ readonly to: Ast }> | undefined
   getParser(compile: Compile): Parser
   recur?(): Ast
@@ -33,8 +34,8 @@ interface EffectSchema extends Schema {
  */
 const _tag = "Suspend"
 
-/** Accepts any value as it is. */
-export const anyAst: Ast = { _tag: "Unknown", getParser: () => Exit.succeed }
+/** Accepts any value as it is, and an absent key. */
+export const anyAst: Ast = { _tag: "Unknown", context: { isOptional: true }, getParser: () => Exit.succeed }
 
 /**
  * Wraps a node so that it decodes, with its checks and transformations. Its parser gets no compiler for fields, so it

@@ -47,7 +47,8 @@ export const isBetween = (first: unknown, second: unknown, third: unknown): bool
   differencesOf(first, second).every((path) => {
     const [a, b, c] = [valueAt(first, path), valueAt(second, path), valueAt(third, path)]
     if (isEqual(b, c)) return true
-    if (typeof a === "number" && typeof b === "number" && typeof c === "number") return a < b === b < c
+    if (typeof a === "number" && typeof b === "number" && typeof c === "number")
+      return (a < b && b < c) || (a > b && b > c)
     const [x, y, z] = [digitsOf(a), digitsOf(b), digitsOf(c)]
     return x[0] === y[0] && y[0] === z[0] && x[1] !== y[1] && y[1] !== z[1] && x[1] < y[1] === y[1] < z[1]
   })

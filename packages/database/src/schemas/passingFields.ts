@@ -18,7 +18,9 @@ const zodPassing = (node: Node, names: Names): Node => {
   const shape = withFields(called(def["shape"]), names, (field) =>
     node["_zod"] === undefined
       ? cloneWith(field, { _parse: ({ data }: Node) => ({ status: "valid", value: data }) })
-      : cloneWith(field, { _zod: cloneWith(field["_zod"], { run: (payload: unknown) => payload }) })
+      : cloneWith(field, {
+          _zod: cloneWith(field["_zod"], { run: (payload: unknown) => payload, optin: "optional", optout: "optional" })
+        })
   )
   if (def["shape"] !== undefined) def["shape"] = node["_zod"] === undefined ? () => shape : shape
   for (const name of ["in", "innerType", "schema", "left", "right"]) def[name] &&= inner(def[name])
@@ -32,6 +34,8 @@ const valibotPassing = (node: Node, names: Names): Node => {
   const [first, ...steps] = listOf(node["pipe"]).filter(({ kind }) => kind !== "metadata")
   const entries = withFields(node["entries"], names, (field) => ({
     ...field,
+    type: "optional",
+    default: undefined,
     "~run": (set: Node) => ({ ...set, typed: true })
   }))
   if (first === undefined)
@@ -48,10 +52,18 @@ const valibotPassing = (node: Node, names: Names): Node => {
 const arktypePassing = (node: Node, names: Names): Node => {
   if (node["inner"] === undefined) return node
   const inner = { ...nodeAt(node, "inner") }
-  if (names.has(inner["key"]))
-    return invoke(node["$"], "node", node["kind"], { key: inner["key"], value: invoke(node["$"], "schema", {}) })
+  if (node["kind"] === "structure") {
+    const isPassed = (field: Node) => names.has(field["key"])
+    const [required, optional] = [listOf(inner["required"]), listOf(inner["optional"])]
+    const value = invoke(node["$"], "schema", {})
+    const passed = [...required, ...optional]
+      .filter(isPassed)
+      .map(({ key }) => invoke(node["$"], "node", "optional", { key, value }))
+    inner["required"] = required.filter((field) => !isPassed(field))
+    inner["optional"] = [...optional.filter((field) => !isPassed(field)), ...passed]
+  }
   for (const name of ["in", "structure"]) if (name in inner) inner[name] = arktypePassing(nodeAt(inner, name), names)
-  for (const name of ["branches", "morphs", "required", "optional"]) {
+  for (const name of ["branches", "morphs"]) {
     if (name in inner) inner[name] = listOf(inner[name]).map((one) => arktypePassing(one, names))
   }
   return invoke(node["$"], "node", node["kind"], inner)
@@ -86,7 +98,7 @@ const variantsMax = 32
 const variantsBy = memoized((_: Schema) => new Map<string, Schema>())
 
 /**
- * Returns a schema with the same structure that accepts the named fields as they are, without validating or
+ * Returns a schema with the same structure that accepts the named fields as they are, or absent, without validating or
  * transforming them. Checks and transforms of the whole object still run. An unsupported library skips nothing.
  */
 export const passingFields = async (schema: Schema, names: ReadonlyArray<string>): Promise<Schema> => {

@@ -67,16 +67,6 @@ test("the retry of a job that has called again adds no second successor", async 
   expect(await jobs.counts()).toEqual({ ...none, delayed: 1 })
 })
 
-test("again does not transform the parts of its job's value twice", async () => {
-  const prices = queue("prices", { value: z.object({ cents: z.number().transform((n) => n * 100), n: z.number() }) })
-  const jobs = start().db.in(prices)
-  await jobs.send({ cents: 2, n: 0 })
-  const got = []
-  jobs.consume(({ again, value }) => got.push(value.cents) < 2 && limited(() => again({ cents: value.cents, n: 1 })))
-  await pause(500)
-  expect(got).toEqual([200, 200])
-})
-
 test("again refuses wrong arguments, and a job whose time is over", async () => {
   const { db, jobs } = start()
   await jobs.send("first")

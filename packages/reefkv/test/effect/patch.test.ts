@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import * as own from "effect"
 import * as earlier from "effect41"
-import { collection, type Database, open } from "../../src/index.ts"
+import { collection, type Database, open, unchecked } from "../../src/index.ts"
 
 let db: Database
 beforeAll(async () => {
@@ -17,33 +17,38 @@ describe.each([
   ["an earlier version", earlier]
 ])("Effect in %s", (_, library) => {
   const { Effect, Schema: S, SchemaGetter } = library as typeof own
-  const tableOf = (schema) =>
-    db.in(collection(`rows${tables++}`, { key: [Number], value: S.toStandardSchemaV1(schema) }))
+  /** A table whose row 1 an earlier schema has written. */
+  const tableOf = async (schema, row) => {
+    const name = `rows${tables++}`
+    await db.in(collection(name, { key: [Number], value: unchecked() })).put([1], row)
+    return db.in(collection(name, { key: [Number], value: S.toStandardSchemaV1(schema) }))
+  }
   const decodedWith = (decode) => S.decode({ decode, encode: SchemaGetter.passthrough() })
-  const born = S.DateFromString
-  const [input, stored] = [{ born: "1990-01-01" }, { born: new Date("1990-01-01") }]
+  const born = S.Date.check(S.makeFilter((date) => date.getUTCFullYear() >= 2000))
+  const stored = { born: new Date("1990-01-01") }
+  const numeric = S.Union([S.Number, S.NumberFromString])
 
   const withConstructorDefault = S.optionalKey(S.String).pipe(S.withConstructorDefault(Effect.succeed("made")))
   const Tree = S.Struct({
-    size: S.NumberFromString,
+    size: numeric,
     children: S.Array(S.suspend((): own.Schema.Codec<unknown> => Tree))
   })
-  const doubledLater = SchemaGetter.transformEffect((n: number) => Effect.promise(async () => n * 2))
+  const cappedLater = SchemaGetter.transformEffect((n: number) => Effect.promise(async () => Math.max(n, 4)))
 
   test.each([
     ["an unchanged value", S.Number, 2, 2],
     ["null", S.NullOr(S.String), null, null],
-    ["a transformation", S.NumberFromString, "2", 2],
-    ["an asynchronous transformation", S.Number.pipe(decodedWith(doubledLater)), 2, 4],
-    ["a tuple", S.Tuple([S.String, S.optionalKey(S.NumberFromString)]), ["a"], ["a"]],
-    ["a record", S.Record(S.String, S.NumberFromString), { a: "1" }, { a: 1 }],
-    ["a map", S.ReadonlyMap(S.String, S.NumberFromString), new Map([["a", "1"]]), new Map([["a", 1]])],
+    ["a transformation", numeric, "2", 2],
+    ["an asynchronous transformation", S.Number.pipe(decodedWith(cappedLater)), 2, 4],
+    ["a tuple", S.Tuple([S.String, S.optionalKey(numeric)]), ["a"], ["a"]],
+    ["a record", S.Record(S.String, numeric), { a: "1" }, { a: 1 }],
+    ["a map", S.ReadonlyMap(S.String, numeric), new Map([["a", "1"]]), new Map([["a", 1]])],
     ["a template literal", S.TemplateLiteral(["id-", S.Number]), "id-7", "id-7"],
     [
       "a union",
-      S.Union([S.TaggedStruct("A", {}), S.TaggedStruct("B", { born })]),
-      { _tag: "B", ...input },
-      { _tag: "B", ...stored }
+      S.Union([S.TaggedStruct("A", {}), S.TaggedStruct("B", { size: numeric })]),
+      { _tag: "B", size: "1" },
+      { _tag: "B", size: 1 }
     ],
     [
       "a recursive schema",
@@ -53,9 +58,8 @@ describe.each([
     ],
     ["a decoding default", S.Struct({ a: S.String.pipe(S.withDecodingDefault(Effect.succeed("x"))) }), {}, { a: "x" }],
     ["a constructor default, which decoding ignores", S.Struct({ a: withConstructorDefault }), {}, {}]
-  ])("a patch beside a transformed field decodes %s", async (_, field, given, decoded) => {
-    const table = tableOf(S.Struct({ born, field: S.optionalKey(field), absent: withConstructorDefault }))
-    await table.put([1], input)
+  ])("a patch beside an invalid field decodes %s", async (_, field, given, decoded) => {
+    const table = await tableOf(S.Struct({ born, field: S.optionalKey(field), absent: withConstructorDefault }), stored)
     expect(await table.patch([1], { field: given })).toStrictEqual({ ...stored, field: decoded })
     expect(await table.get([1])).toStrictEqual({ ...stored, field: decoded })
   })
@@ -65,15 +69,15 @@ describe.each([
     [{ visits: -1 }, { path: ["visits"], message: "must not be negative" }],
     [{ visits: 1990 }, { path: [], message: "too many visits for this year" }],
     [{ state: {} }, { path: ["state", "_tag"], message: "Missing key" }]
-  ])("a patch beside a transformed field refuses %j", async (fields, issue) => {
-    const table = tableOf(
+  ])("a patch beside an invalid field refuses %j", async (fields, issue) => {
+    const table = await tableOf(
       S.Struct({
         born,
         visits: S.Number.check(S.isGreaterThanOrEqualTo(0, { message: "must not be negative" })),
         state: S.optionalKey(S.TaggedStruct("Active", {}))
-      }).check(S.makeFilter((row) => row.visits < row.born.getUTCFullYear() || "too many visits for this year"))
+      }).check(S.makeFilter((row) => row.visits < row.born.getUTCFullYear() || "too many visits for this year")),
+      { ...stored, visits: 1 }
     )
-    await table.put([1], { ...input, visits: 1 })
     expect(await table.patch([1], fields).catch((error) => error)).toMatchObject({
       reason: "invalid-value",
       issues: [issue]
@@ -81,9 +85,11 @@ describe.each([
     expect(await table.get([1])).toEqual({ ...stored, visits: 1 })
   })
 
-  test("a patch of a union's member keeps its transformed field", async () => {
-    const table = tableOf(S.Union([S.TaggedStruct("Guest", {}), S.TaggedStruct("User", { born, visits: S.Number })]))
-    await table.put([1], { _tag: "User", ...input, visits: 1 })
+  test("a patch of a union's member keeps its invalid field", async () => {
+    const table = await tableOf(
+      S.Union([S.TaggedStruct("Guest", {}), S.TaggedStruct("User", { born, visits: S.Number })]),
+      { _tag: "User", ...stored, visits: 1 }
+    )
     expect(await table.patch([1], { visits: 2 })).toStrictEqual({ _tag: "User", ...stored, visits: 2 })
   })
 })

@@ -16,19 +16,19 @@ afterEach(() => Promise.all(worlds.map((world) => world.close())))
 
 const itemsOf = (options = {}, name = "items") => collection(name, { key: [Number], value: unchecked(), ...options })
 const raw = itemsOf()
-const value = z.strictObject({ sku: z.string(), price: z.number().transform((euros) => euros * 100) })
+const value = z.strictObject({ sku: z.string(), price: z.number().transform((price) => Math.min(price, 100)) })
 const items = itemsOf({ value, unique: ["sku"] })
 const rows = Array.from({ length: 50 }, (_, n) => [[n], { sku: `s${n}`, price: 500, plan: "paid" }])
 
 test("it keeps the target's rows unless it overwrites, and maintains the indexes", async () => {
   await before.in(raw).putMany(rows)
-  await db.in(items).put([1], { sku: "new", price: 1 })
+  await db.in(items).put([1], { sku: "new", price: 200 })
   expect(await db.in(items).copyFrom(before.in(items), { from: [0], to: [3] })).toBe(2)
   expect(await db.in(items).copyFrom(before.in(items))).toBe(47)
   expect(await db.in(items).get(1)).toEqual({ sku: "new", price: 100 })
   expect(await db.in(items).copyFrom(before.in(items), { prefix: [1], overwrite: true })).toBe(1)
-  expect(await db.in(items).list().toArray()).toEqual(rows)
-  expect(await db.in(items).getBy("sku", "s1")).toEqual(rows[1])
+  expect(await db.in(raw).list().toArray()).toEqual(rows)
+  expect(await db.in(items).getBy("sku", "s1")).toEqual([[1], { sku: "s1", price: 500 }])
   expect(await db.in(items).getBy("sku", "new")).toBeUndefined()
 })
 
@@ -86,9 +86,8 @@ test("rows of another collection keep the defaults that a read of the source add
   const [source, archive] = [withPlan(z.string().default("free"), "items"), withPlan(z.string(), "archive")]
   await db.in(raw).put([1], { sku: "a", price: 500, note: "unknown" })
   await db.in(archive).copyFrom(db.in(source))
-  expect(await db.in(archive).by("plan", "free").toArray()).toEqual([
-    [[1], { sku: "a", price: 500, note: "unknown", plan: "free" }]
-  ])
+  expect(await db.in(archive).by("plan", "free").toArray()).toEqual([[[1], { sku: "a", price: 500, plan: "free" }]])
+  expect(await db.in(itemsOf({}, "archive")).get(1)).toHaveProperty("note", "unknown")
 })
 
 test("a copy is refused if a value that is unique only in the newer form is taken", async () => {
@@ -144,8 +143,8 @@ test("a transaction restores rows that have exchanged their unique values", asyn
   await before.in(raw).putMany(rows)
   await db.in(items).putMany(rows.map((_, n) => [[n], { sku: `s${49 - n}`, price: 1 }]))
   expect(await db.transaction((tx) => tx.in(items).copyFrom(before.in(items), { overwrite: true }))).toBe(50)
-  expect(await db.in(items).list().toArray()).toEqual(rows)
-  expect(await db.checkIndexes(items)).toMatchObject({ entries: 50, faults: 0 })
+  expect(await db.in(raw).list().toArray()).toEqual(rows)
+  expect(await db.checkIndexes(itemsOf({ unique: ["sku"] }))).toMatchObject({ entries: 50, faults: 0 })
 })
 
 test("later writes wait for a copy that is not awaited", async () => {

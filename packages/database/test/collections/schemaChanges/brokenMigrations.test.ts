@@ -121,8 +121,8 @@ describe("a repair", () => {
       "a transform with a stated output",
       v.pipe(
         v.object({ cents: v.number() }),
-        v.transform(() => ({ stock: 0 })),
-        v.object({ stock: v.number() })
+        v.transform((row) => ({ ...row, stock: 0 })),
+        v.object({ cents: v.number(), stock: v.number() })
       )
     ],
     ["an asynchronous default", v.objectAsync({ stock: v.optionalAsync(v.number(), async () => 0) })]
@@ -202,7 +202,7 @@ describe("a backfill", () => {
     let next = 0
     const value = product.extend({ id: z.int().default(() => next++) })
     await expect(world.db.indexed(products({ value, migrations: [toCents] }))).rejects.toMatchObject(refusal)
-    expect(await world.db.in(products({ value, migrations: [corrected] })).get("tea")).toMatchObject({ cents: 450 })
+    expect(await world.db.in(products({ migrations: [corrected] })).get("tea")).toMatchObject({ cents: 450 })
   })
 
   test("completes if it needs neither the broken field nor a write of the row", async () => {

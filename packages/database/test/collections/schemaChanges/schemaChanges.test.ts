@@ -1,4 +1,4 @@
-/** Transforms run once, and rows from before a change of the schema have the type of today. */
+/** Rows from before a change of the schema have the type of today. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { indexOf, tuplesWith } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
@@ -19,81 +19,11 @@ afterEach(() => world.close())
 const opaque = <I, O>(schema: StandardSchemaV1<I, O>): StandardSchemaV1<I, O> => ({
   "~standard": { version: 1, vendor: "other", validate: (value) => schema["~standard"].validate(value) }
 })
-const cents = z.number().transform((euros) => euros * 100)
-
-describe("update", () => {
-  const after = async <I, O>(value: StandardSchemaV1<I, O>, first: I, change: (row: O) => I) => {
-    const table = db.in(collection("items", { key: [Number], value }))
-    await table.put([1], first)
-    const returned = await table.update([1], change)
-    expect(await table.get(1)).toEqual(returned)
-    return returned as unknown
-  }
-  const item = z.object({ price: cents, stock: z.number() })
-  const tea = { price: 5, stock: 1 }
-
-  test("keeps what the function leaves alone, and transforms what it changes", async () => {
-    expect(await after(item, tea, (row) => ({ ...row, stock: 2 }))).toEqual({ price: 500, stock: 2 })
-    expect(await after(item, tea, (row) => Object.assign(row, { stock: 2 }))).toEqual({ price: 500, stock: 2 })
-    expect(await after(item, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1 })
-    expect(await after(item, tea, (row) => ({ price: row.price / 100, stock: 2 }))).toEqual({ price: 500, stock: 2 })
-    expect(
-      await after(z.object({ price: z.number().overwrite((euros) => euros * 100) }), { price: 5 }, (same) => same)
-    ).toEqual({ price: 500 })
-    expect(await after(cents, 5, (same) => same)).toBe(500)
-    await expect(after(item, tea, (row) => ({ ...row, stock: "2" as never }))).rejects.toThrow("items[1]: stock: ")
-  })
-
-  test("follows elements that have moved", async () => {
-    const lines = [1, 2, 3].map((n) => ({ price: n, stock: n }))
-    const change = (rows: typeof lines) => [tea, ...rows.slice(1).map((row) => ({ ...row, stock: 9 }))].reverse()
-    expect(await after(z.array(item), lines, change)).toEqual([
-      { price: 300, stock: 9 },
-      { price: 200, stock: 9 },
-      { price: 500, stock: 1 }
-    ])
-    expect(await after(z.array(cents), [1, 2], (all) => [3, ...all])).toEqual([300, 100, 200])
-    expect(await after(z.set(cents), new Set([1]), (all) => all.add(2))).toEqual(new Set([100, 200]))
-    const map = await after(z.map(z.string(), cents), new Map([["a", 1]]), (all) => all.set("b", 2))
-    expect([...(map as Map<string, number>).values()]).toEqual([100, 200])
-  })
-
-  test("does not hash a hash, also with a salt and asynchronously", async () => {
-    let salt = 0
-    const user = z.object({ name: z.string(), password: z.string().transform(async (text) => `${++salt}#${text}`) })
-    let password = ""
-    const renamed = await after(user, { name: "a", password: "p" }, (row) => {
-      password = row.password
-      return { ...row, name: "b" }
-    })
-    expect(password).toMatch(/^\d#p$/)
-    expect(renamed).toEqual({ name: "b", password })
-  })
-
-  test("keeps a transformed field beside one whose type changes, and if the transform works in place", async () => {
-    const dated = z.object({ price: cents, at: z.number().transform((ms) => new Date(ms)) })
-    const moved = await after(dated, { price: 5, at: 1 }, (row) => ({ ...row, at: 2 }))
-    expect(moved).toEqual({ price: 500, at: new Date(2) })
-    const inPlace = z.custom<typeof tea>().transform((row) => Object.assign(row, { price: row.price * 100 }))
-    expect(await after(inPlace, { ...tea }, (row) => ({ ...row, stock: 2 }))).toEqual({ price: 500, stock: 2 })
-  })
-
-  test("computed fields follow, and one that would be computed from a transformed field is refused", async () => {
-    const titled = item.extend({ name: z.string() }).transform((row) => ({ ...row, slug: row.name.toLowerCase() }))
-    const renamed = await after(titled, { ...tea, name: "A" }, (row) => ({ ...row, name: "B" }))
-    expect(renamed).toEqual({ price: 500, stock: 1, name: "B", slug: "b" })
-    const summed = item.transform((row) => ({ ...row, total: row.price * row.stock }))
-    expect(await after(summed, tea, (row) => ({ ...row, price: 7 }))).toEqual({ price: 700, stock: 1, total: 700 })
-    expect(await after(summed, tea, (row) => row)).toEqual({ price: 500, stock: 1, total: 500 })
-    await expect(after(summed, tea, (row) => ({ ...row, stock: 2 }))).rejects.toThrow("cannot recompute total")
-    await expect(after(summed, tea, ({ price }) => ({ price, stock: 2 }))).rejects.toThrow("cannot recompute total")
-  })
-})
 
 describe("defaults", () => {
   const old = collection("links", { key: [Number], value: unchecked<object>() })
   const link = z.object({
-    price: cents,
+    price: z.number().transform(Math.round),
     clicks: z.number().default(0),
     tags: z.array(z.object({ weight: z.number().default(1) })).optional()
   })

@@ -1,5 +1,5 @@
-/** A read that finds a row without a required field sends `field-missing`, and `checkIndexes` lists such rows. */
-import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+/** A read that finds a row without a required field fails, and `checkIndexes` lists such rows. */
+import { afterEach, beforeEach, expect, test } from "bun:test"
 import { packKey } from "@reefkv/format"
 import { type } from "arktype"
 import { Schema as S } from "effect"
@@ -9,25 +9,24 @@ import { z as z3 } from "zod/v3"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { IncompleteRows } from "../../../src/collections/schemaChanges/IncompleteRows.ts"
-import { makeWarn } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database
-let events: Array<{ field: string; key: unknown }>
-const newProcess = () => world.process({ onEvent: (event) => event.type === "field-missing" && events.push(event) })
 beforeEach(async () => {
   world = await virtualStore()
-  events = []
-  db = newProcess()
+  db = world.process()
 })
 afterEach(() => world.close())
 
 const define = (value, options = {}) => collection("rows", { key: [Number], value, ...options })
 const store = (rows, options = {}) => db.in(define(unchecked(), options)).putMany(rows.map((row, id) => [[id], row]))
 const priced = z.object({ name: z.string(), cents: z.number() })
-const message =
-  'the row [1] lacks the required field "cents". Add a default or a migration for it. db.checkIndexes(collection) finds all such rows'
-const event = { type: "field-missing", collection: "rows", field: "cents", key: [1], message }
+const refusal = {
+  reason: "invalid-value",
+  field: "cents",
+  key: [1],
+  message: expect.stringContaining("cents is required, but this row lacks it. Add a default or a migration")
+}
 const oneOld = [{ name: "a", cents: 5 }, { name: "b" }]
 
 const requiring = {
@@ -57,22 +56,27 @@ const reads = [
   (rows) => rows.find({ cents: 5 }).count()
 ]
 
-test.each(Object.keys(requiring))("each kind of read reports the field once: %s", async (name) => {
+test.each(Object.keys(requiring))("each kind of read fails: %s", async (name) => {
   await store(oneOld, { unique: ["name"] })
-  for (const read of reads) {
-    const rows = newProcess().in(define(requiring[name], { unique: ["name"] }))
-    await read(rows)
-    await read(rows)
-    expect(events.splice(0), String(read)).toEqual([event])
-  }
+  const rows = db.in(define(requiring[name], { unique: ["name"] }))
+  for (const read of reads) await expect(read(rows), String(read)).rejects.toMatchObject(refusal)
 })
 
-test("a watch reports the field", async () => {
+test.each(Object.keys(requiring))("keys, patch, update and delete work on such a row: %s", async (name) => {
+  await store([oneOld[1], oneOld[1], oneOld[1]])
+  const rows = db.in(define(requiring[name]))
+  expect([await rows.list().keys(), await rows.count()]).toEqual([[[0], [1], [2]], 3])
+  expect(await rows.patch(0, { cents: 1 })).toMatchObject({ name: "b", cents: 1 })
+  expect(await rows.update(1, (row) => ({ ...row, cents: 2 }))).toMatchObject({ name: "b", cents: 2 })
+  expect(await rows.delete(2)).toBe(true)
+  expect(await rows.list().sum("cents")).toBe(3)
+})
+
+test("a watch fails", async () => {
   const watch = db.in(define(priced)).watch()
   await watch.ready
   await store(oneOld)
-  for await (const { key } of watch) if (key[0] === 1) break
-  expect(events).toEqual([event])
+  await expect(Array.fromAsync(watch)).rejects.toMatchObject(refusal)
 })
 
 const nothing = () => undefined
@@ -117,15 +121,14 @@ const lenient = {
   others: [unchecked(), { "~standard": { version: 1, vendor: "other", validate: (value) => ({ value }) } }]
 }
 
-test.each(Object.keys(lenient))("a field that may be absent is not reported: %s", async (name) => {
+test.each(Object.keys(lenient))("a field that may be absent fails no read: %s", async (name) => {
   await store([{ name: "a" }])
   for (const [at, schema] of lenient[name].entries()) {
     await db
       .in(define(schema))
       .list({ sort: ["cents"] })
       .values()
-    expect(await db.checkIndexes(define(schema))).not.toHaveProperty("missingFields")
-    expect(events, `schema ${at}`).toEqual([])
+    expect(await db.checkIndexes(define(schema)), `schema ${at}`).not.toHaveProperty("missingFields")
   }
 })
 
@@ -133,8 +136,7 @@ test("null, and the members of a union that are no objects, lack no field", asyn
   await store([{ cents: null }, null, "text", [], new Date(0), new Map([["a", 1]])])
   const others = [z.null(), z.string(), z.array(z.string()), z.date(), z.map(z.string(), z.number())]
   const rows = db.in(define(z.union([z.object({ cents: z.number().nullable() }), ...others])))
-  await rows.list({ sort: ["cents"] }).values()
-  expect(events).toEqual([])
+  expect(await rows.list({ sort: ["cents"] }).values()).toHaveLength(6)
 })
 
 test("a row is checked after its migrations", async () => {
@@ -144,35 +146,20 @@ test("a row is checked after its migrations", async () => {
   const rows = db.in(define(priced, { migrations: [{ up, down }] }))
   await rows.put(1, { name: "b", cents: 2 })
   expect(await rows.list().sum("cents")).toBe(3)
-  expect(events).toEqual([])
-  await db.in(define(priced, { migrations: [{ up: ({ name }) => ({ name }), down }] })).get(1)
-  expect(events).toEqual([event])
+  const lossy = db.in(define(priced, { migrations: [{ up: ({ name }) => ({ name }), down }] }))
+  await expect(lossy.get(1)).rejects.toMatchObject(refusal)
 })
 
-test("the check runs no refinement, and reports each field", async () => {
-  await store([{}])
-  let runs = 0
-  expect(await db.in(define(priced.refine(() => ++runs))).get(0)).toEqual({})
-  expect([runs, ...events.map(({ field }) => field)]).toEqual([0, "name", "cents"])
-})
-
-test("a long list checks a sample, and a sum checks every row", async () => {
-  await store(Array.from({ length: 130 }, (_, id) => oneOld[id < 110 ? 0 : 1]))
-  await db.in(define(priced)).list().values()
-  for (const schema of [priced, requiring.valibot]) await newProcess().in(define(schema)).list().sum("cents")
-  expect(events.map(({ key }) => key)).toEqual([[119], [110], [110]])
-})
-
-test("the event is a warning by default, and a listener that throws fails no read", async () => {
+test("the check runs no refinement", async () => {
   await store(oneOld)
-  using warning = spyOn(process, "emitWarning").mockImplementation(nothing)
-  makeWarn()(event)
-  const onEvent = () => {
-    throw new Error("listener")
-  }
-  expect(await world.process({ onEvent }).in(define(priced)).list().values()).toEqual(oneOld)
-  const texts = warning.mock.calls.map(([text]) => String(text))
-  expect(texts).toEqual([`reefkv: rows: ${message}`, expect.stringContaining("onEvent threw")])
+  let runs = 0
+  await expect(db.in(define(priced.refine(() => ++runs))).get(1)).rejects.toMatchObject(refusal)
+  expect(runs).toBe(0)
+})
+
+test("a long list checks every row", async () => {
+  await store(Array.from({ length: 130 }, (_, id) => oneOld[id === 110 ? 1 : 0]))
+  await expect(db.in(define(priced)).list().values()).rejects.toMatchObject({ key: [110] })
 })
 
 test("checkIndexes counts the rows and lists 100 keys, but no faults", async () => {
@@ -191,16 +178,12 @@ test("a page of checkIndexes that runs again is counted once", () => {
 
 test("a field that is stored as undefined is missing", async () => {
   await store([oneOld[0], { name: "b", cents: undefined }])
-  await db.in(define(priced)).get(1)
-  expect(events).toEqual([event])
+  await expect(db.in(define(priced)).get(1)).rejects.toMatchObject(refusal)
 })
 
 test("a sum checks its field in every row, also if a migration makes it decode the whole row", async () => {
   const named = z.object({ cents: z.number(), tag: z.string().default("t") })
   await store(Array.from({ length: 102 }, (_, id) => (id === 101 ? {} : { cents: 1 })))
-  await db
-    .in(define(named, { migrations: [(row) => row] }))
-    .list()
-    .sum("cents")
-  expect(events).toMatchObject([{ field: "cents", key: [101] }])
+  const rows = db.in(define(named, { migrations: [(row) => row] }))
+  await expect(rows.list().sum("cents")).rejects.toMatchObject({ field: "cents", key: [101] })
 })

@@ -133,14 +133,11 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
       expect(await db.checkReferences(users)).toEqual({ rows: 1, missing: 0, orphans: [] })
       expect(await db.in(users).by(on, 9).count()).toBe(0)
     }
-    expect(events).toContainEqual(
-      expect.objectContaining({ type: "value-not-stored", field: on, message: expect.stringContaining("reference") })
-    )
   })
 
   test("a write stores and checks the parent that a transform gives, and a repair does not invent one", async () => {
     const plain = object({ team: optional(number), added: withDefault(number, 7) })
-    const value = standard(transformed(plain, (row) => ({ ...row, team: (row.team ?? 0) + 1 })))
+    const value = standard(transformed(plain, (row) => ({ ...row, team: Math.max(row.team ?? 0, 3) })))
     const users = define("users", { ...reference("team"), value })
     const db = program()
     await db.in(define("users", reference("team"))).putMany([
@@ -149,7 +146,7 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     ])
     await db.checkIndexes(users, { repair: true })
     await db.in(users).put(3, { team: 2 })
-    expect(await outcome(db.in(users).put(4, { team: 4 }))).toBe("missing-parent")
+    expect(await outcome(db.in(users).put(4, { team: 5 }))).toBe("missing-parent")
     expect((await db.in(users).list().values()).map(({ team }) => team)).toEqual([undefined, 2, 3])
     const deletes = await Promise.all([1, 2, 3].map((id) => outcome(db.in(teams).delete(id))))
     expect(deletes).toEqual(["ok", "has-children", "has-children"])

@@ -85,7 +85,9 @@ for (const generate of ["serial", "uuidv7"]) {
   })
 
   test(`${generate}: refuses a schema that changes the id`, async () => {
-    const users = db.in(define(generate, user.extend({ id: z.any().transform((id) => id + 1) })))
+    const users = db.in(
+      define(generate, user.extend({ id: z.any().transform(() => (generate === "serial" ? 9 : "other")) }))
+    )
     expect((await errorOf(users.createMany(named("a")))).message).toContain("has changed the generated id")
   })
 }
@@ -159,10 +161,11 @@ test.each([false, true])(
       expect(await errorOf(first)).toBe(aborted)
       return world.store.transaction(body, options)
     }
-    const tags = z.any().transform((given) => given.push("x") && given)
+    let added = 0
+    const tags = z.any().transform((given) => (given.includes("x") ? given : given.push("x") && ++added && given))
     const users = world.process({}, { transaction }).in(define("serial", user.extend({ tags })))
     await users.createMany([{ name: "a", tags: [] }], { fresh })
-    expect([...(await users.get(1)).tags]).toEqual(["x"])
+    expect([...(await users.get(1)).tags, added]).toEqual(["x", 2])
   }
 )
 

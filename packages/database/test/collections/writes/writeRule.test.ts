@@ -16,25 +16,25 @@ interface Product {
 }
 type MakeSchema = () => StandardSchemaV1<unknown, Product>
 
-const toCents = (euros: number): number => euros * 100
+const capped = (price: number): number => Math.min(price, 100)
 
 /** Each process makes its own schema, so that processes share nothing but the store. */
 const libraries: Record<string, MakeSchema> = {
   zod: () => {
-    const price = z.number().transform(toCents)
+    const price = z.number().transform(capped)
     return z.object({ name: z.string().trim(), price, parts: z.array(z.object({ id: z.number(), price })) })
   },
   valibot: () => {
-    const price = v.pipe(v.number(), v.transform(toCents))
+    const price = v.pipe(v.number(), v.transform(capped))
     return v.object({ name: v.pipe(v.string(), v.trim()), price, parts: v.array(v.object({ id: v.number(), price })) })
   },
   arktype: () => {
-    const price = type("number").pipe(toCents)
+    const price = type("number").pipe(capped)
     return type({ "+": "delete", name: "string.trim", price, parts: type({ id: "number", price }).array() })
   },
   Effect: () => {
     const price = Schema.Number.pipe(
-      Schema.decode({ decode: SchemaGetter.transform(toCents), encode: SchemaGetter.passthrough() })
+      Schema.decode({ decode: SchemaGetter.transform(capped), encode: SchemaGetter.passthrough() })
     )
     const parts = Schema.Array(Schema.Struct({ id: Schema.Number, price }))
     return Schema.toStandardSchemaV1(Schema.Struct({ name: Schema.Trim, price, parts }))

@@ -1,0 +1,208 @@
+/** A schema describes the stored value, and a write changes no field that the caller did not touch. */
+import { afterEach, beforeEach, describe, expect, setSystemTime, test } from "bun:test"
+import { type } from "arktype"
+import { Schema as S } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { z as z3 } from "zod/v3"
+import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
+import { startMs, type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { libraries } from "../collections/shapes/schemaLibraries.ts"
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  setSystemTime(startMs)
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => {
+  setSystemTime()
+  return world.close()
+})
+
+const define = (value, options = {}) => collection("items", { key: [Number], value, ...options })
+const tableOf = (value, options = {}) => db.in(define(value, options))
+const raw = () => tableOf(unchecked())
+const tick = (ms = 1) => {
+  setSystemTime(Date.now() + ms)
+  return Date.now()
+}
+const untouched = (field) => ({ reason: "invalid-value", field, message: expect.stringContaining("was not changed") })
+
+const atMost100 = {
+  zod: z.number().max(100),
+  zod3: z3.number().max(100),
+  valibot: v.pipe(v.number(), v.maxValue(100)),
+  arktype: type("number <= 100"),
+  Effect: S.Number.check(S.isLessThanOrEqualTo(100))
+}
+
+describe.each(Object.entries(libraries))("%s", (name, lib) => {
+  const { array, number, object, optional, standard, string, transformed, withDefault } = lib
+  const rowWith = (fields) => standard(object({ name: string, ...fields }))
+  const computing = (fields, compute) =>
+    standard(transformed(object({ name: string, ...fields }), (row) => ({ ...row, ...compute(row) })))
+
+  test.each([
+    ["cents", number, 4.5, (euros) => euros * 100, "changes"],
+    ["a salted hash", string, "secret", (text) => `${text}#${crypto.randomUUID()}`, "changes"],
+    ["a duration that becomes a time", number, 60, (seconds) => tick() + seconds * 1_000, "changes"],
+    ["text that becomes a date", string, "2020-01-01", (text) => new Date(text), "refuses"]
+  ])("each write refuses %s", async (_, input, field, convert, verb) => {
+    const value = rowWith({ field: transformed(input, convert) })
+    const [table, row] = [tableOf(value), { name: "a", field }]
+    await raw().put(1, { name: "a" })
+    for (const write of [
+      () => table.put(2, row),
+      () => table.insert(2, row),
+      () => table.putMany([[2, row]]),
+      () => table.upsert(2, () => row),
+      () => table.update(1, () => row),
+      () => table.patch(1, { field }),
+      () => db.in(queue("jobs", { value })).send(row)
+    ]) {
+      await expect(write()).rejects.toThrow(new RegExp(`field: the schema ${verb} its own output.*or in onWrite`))
+    }
+    expect(await raw().list().values()).toEqual([{ name: "a" }])
+  })
+
+  test("a random computed field is refused, because each write would change it", async () => {
+    const table = tableOf(computing({}, () => ({ id: crypto.randomUUID() })))
+    await expect(table.put(1, { name: "a" })).rejects.toThrow("id: the schema changes its own output")
+  })
+
+  test("trimming and defaults pass, and computed fields follow each write", async () => {
+    const fields = {
+      note: transformed(string, (text) => text.trim()),
+      count: withDefault(number, 1),
+      price: number,
+      total: optional(number)
+    }
+    const table = tableOf(computing(fields, ({ count, price }) => ({ total: count * price, isFree: price === 0 })))
+    await table.put(1, { name: "a", note: " b ", price: 5 })
+    expect(await table.get(1)).toEqual({ name: "a", note: "b", count: 1, price: 5, total: 5, isFree: false })
+    expect(await table.patch(1, { count: 3 })).toMatchObject({ total: 15 })
+    expect(await table.update(1, (row) => ({ ...row, price: 0 }))).toMatchObject({ total: 0, isFree: true })
+  })
+
+  const clocks = Object.entries({
+    milliseconds: () => Date.now(),
+    seconds: () => Math.floor(Date.now() / 1_000),
+    text: () => new Date().toISOString(),
+    day: () => new Date().toISOString().slice(0, 10),
+    label: () => `saved at ${Date.now()}`,
+    deadline: () => Date.now() + 30 * 86_400_000
+  })
+  test.each(clocks)("a transform may read the clock, whenever it ticks: %s", async (_, read) => {
+    const declared = { at: optional(typeof read() === "number" ? number : string) }
+    for (const fields of [{}, declared]) {
+      // Each pattern says after which of three runs in a row the clock ticks.
+      for (let pattern = 0; pattern < 8; pattern++) {
+        let runs = 0
+        const stamp = () => [{ at: read() }, (pattern >> (runs++ % 3)) & 1 && tick(700)][0]
+        const table = tableOf(computing(fields, stamp))
+        await table.put(1, { name: "a" })
+        const { at } = await table.get(1)
+        tick(86_400_000)
+        expect((await table.patch(1, { name: "b" })).at).not.toBe(at)
+        expect((await db.checkIndexes(define(computing(fields, stamp)))).faults).toBe(0)
+      }
+    }
+  })
+
+  const capped = (euros) => Math.min(euros * 100, 10_000)
+  test.each([
+    ["a field", rowWith({ price: transformed(number, capped) })],
+    ["a field with a default", rowWith({ price: withDefault(transformed(number, capped), 10_000) })],
+    ["the row", computing({ price: number }, ({ price }) => ({ price: capped(price) }))]
+  ])("a converging transform of %s changes no old row, and checkIndexes lists the row", async (_, value) => {
+    await raw().putMany([450, 10_000].map((price, id) => [id, { name: "a", price }]))
+    const table = tableOf(value)
+    await expect(table.patch(0, { name: "b" })).rejects.toMatchObject(untouched("price"))
+    await expect(table.update(0, (row) => Object.assign(row, { name: "b" }))).rejects.toMatchObject(untouched("price"))
+    await expect(table.list().patch({ name: "b" })).rejects.toMatchObject(untouched("price"))
+    for (const repair of [false, true]) {
+      const { examples } = await db.checkIndexes(define(value), { repair })
+      expect(examples).toEqual([{ type: "invalid", key: [0], field: "price", isRepaired: false }])
+    }
+    expect(await raw().get(0)).toEqual({ name: "a", price: 450 })
+    expect(await table.patch(1, { name: "b" })).toEqual({ name: "b", price: 10_000 })
+    expect(await table.patch(0, { price: 450 })).toEqual({ name: "a", price: 10_000 })
+  })
+
+  test("an element that only moves is untouched", async () => {
+    await raw().put(1, { name: "a", lines: [{ price: 450 }] })
+    const table = tableOf(rowWith({ lines: array(object({ price: transformed(number, capped) })) }))
+    const prepend = (row) => ({ ...row, lines: [{ price: 200 }, ...row.lines] })
+    await expect(table.update(1, prepend)).rejects.toMatchObject(untouched("lines.1.price"))
+  })
+
+  test("a patch is not refused for an untouched field that violates a constraint, or is missing", async () => {
+    await raw().put(1, { name: "a", size: 500, count: 1 })
+    const fields = { size: atMost100[name], count: atMost100[name], added: number }
+    for (const value of [rowWith(fields), computing(fields, ({ count, size }) => ({ total: count * size }))]) {
+      const table = tableOf(value)
+      expect(await table.patch(1, { count: 2 })).toMatchObject({ size: 500, count: 2 })
+      await expect(table.patch(1, { count: 101 })).rejects.toThrow(/^items\[1\]: count: [^;]*$/)
+      await expect(table.update(1, (row) => ({ ...row, added: 1 }))).rejects.toThrow("size")
+    }
+    expect(await raw().get(1)).toEqual({ name: "a", size: 500, count: 2, total: 1_000 })
+  })
+
+  test("a write stores no broken result of a migration, unless it corrects the field", async () => {
+    await raw().putMany([1, 2].map((id) => [id, { name: "a", price: "4,50" }]))
+    const migrating = (parse) =>
+      tableOf(rowWith({ price: number }), { migrations: [(row) => ({ ...row, price: parse(row.price) })] })
+    const faulty = migrating((text) => Number(text) || null)
+    await expect(faulty.patch(1, { name: "b" })).rejects.toThrow("after the migrations, price must be number")
+    expect(await faulty.patch(2, { price: 5 })).toEqual({ name: "a", price: 5 })
+    expect(await migrating((text) => Number(text.replace(",", "."))).get(1)).toEqual({ name: "a", price: 4.5 })
+  })
+})
+
+test("brands, coercion, fallbacks, sorting and a default that zod does not validate pass", async () => {
+  const table = tableOf(
+    z.object({
+      id: z.string().brand("id"),
+      at: z.coerce.date(),
+      size: z.number().catch(0),
+      tags: z.array(z.string()).transform((all) => all.toSorted()),
+      email: z.email().default("")
+    })
+  )
+  await table.put(1, { id: "a", at: "2020-01-01", size: "?", tags: ["c", "b"] })
+  const row = { id: "a", at: new Date("2020-01-01"), size: 0, tags: ["b", "c"], email: "" }
+  expect(await table.patch(1, { size: 0 })).toEqual(row)
+  const changed = await table.update(1, (old) => ({ ...old, email: "a@example.org", tags: [...old.tags, "a"] }))
+  expect(changed.tags).toEqual(["a", "b", "c"])
+})
+
+test("a fallback replaces no stored value", async () => {
+  await raw().put(1, { name: "a", size: 500 })
+  const table = tableOf(z.object({ name: z.string(), size: z.number().max(100).catch(0) }))
+  await expect(table.patch(1, { name: "b" })).rejects.toMatchObject(untouched("size"))
+})
+
+test("a required field may be set to the current time, and a required total follows", async () => {
+  const fields = z.object({ count: z.number(), total: z.number(), at: z.date().transform(() => new Date()) })
+  const table = tableOf(fields.transform((row) => ({ ...row, total: row.count * 2 })))
+  await raw().put(1, { count: 1, total: 7, at: new Date(0) })
+  expect(await table.patch(1, { count: 2 })).toEqual({ count: 2, total: 4, at: new Date() })
+})
+
+test("an asynchronous schema is checked with the value of the call", async () => {
+  const table = tableOf(z.object({ price: z.number().transform(async (euros) => euros * 100) }))
+  const row = { price: 5 }
+  const writing = table.put(1, row)
+  row.price = 0
+  await expect(writing).rejects.toThrow("price: the schema changes its own output")
+})
+
+test("a patch of a union's member skips its untouched fields, but not its tag", async () => {
+  await raw().put(1, { is: "dog", size: 500, name: "a" })
+  const dog = z.object({ is: z.literal("dog"), size: atMost100.zod, name: z.string() })
+  const table = tableOf(z.discriminatedUnion("is", [dog.extend({ is: z.literal("cat") }), dog]))
+  expect(await table.patch(1, { name: "b" })).toEqual({ is: "dog", size: 500, name: "b" })
+  await expect(table.patch(1, { is: "cat" })).rejects.toThrow("size")
+})
