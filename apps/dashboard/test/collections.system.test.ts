@@ -215,4 +215,26 @@ describe.skipIf(chromiumPath === undefined)("the page of collections", () => {
     await link("Dead letters 0").waitFor()
     expect([await faxes.counts(), errors]).toEqual([{ waiting: 0, delayed: 0, running: 0, dead: 0 }, []])
   })
+
+  test("an unfinished backfill is shown with its progress", async () => {
+    const visits = (migrations = []) =>
+      collection("visits", { key: [Number], value: unchecked(), index: ["at", ["at", "page"]], migrations })
+    await db.in(visits()).load(Array.from({ length: 500 }, (_, at) => [at, { at, page: "/" }]))
+    const other = await open(directory, { onEvent: () => {} })
+    const stopped = Promise.withResolvers()
+    const up = (row) => {
+      if (row.at === 300) stopped.resolve(other.close())
+      return row
+    }
+    await other.in(visits([up])).put(500, { at: 500, page: "/" })
+    await stopped.promise
+    await page.setViewportSize(laptop)
+    await page.goto(url)
+    await link(/^visits 501, filling/).click()
+    await shows(/Filling the indexes on at, \(at, page\): \d{3} of 501 rows visited/)
+    await db.indexed(visits([(row) => row]))
+    await page.getByRole("button", { name: "Refresh" }).click()
+    await link("visits 501").waitFor()
+    expect(await page.locator("main").getByText("Filling").count()).toBe(0)
+  })
 })

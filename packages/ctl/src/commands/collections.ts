@@ -21,6 +21,7 @@ import {
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { backfillLines, fieldsText } from "../backfillLines.ts"
 import { CtlError } from "../CtlError.ts"
 import { txnClient } from "../client.ts"
 import { countFlag, switchFlag } from "../flags.ts"
@@ -34,18 +35,14 @@ const messagesText = (queue: NonNullable<CollectionInfo["queue"]>): string =>
     .map(([state, { count, isPartial }]) => `${count.toLocaleString("en")}${isPartial ? "+" : ""} ${state}`)
     .join(", ")
 
-const fieldsText = (fields: ReadonlyArray<string>): string =>
-  fields.length === 1 ? fields.join() : JSON.stringify(fields)
-
 const referencesText = ({ references = [] }: Pick<CollectionInfo, "references">): string =>
   references.map(({ fields, parent }) => `${fieldsText(fields)} -> ${parent}`).join(", ")
 
 const indexesText = ({ indexes = [] }: Pick<CollectionInfo, "indexes">): string =>
   indexes
-    .filter(({ isFilling }) => !isFilling)
     .toSorted((a, b) => Number(b.isUnique) - Number(a.isUnique))
-    .map(({ fields, isUnique, options = [] }) => {
-      const notes = [...(isUnique ? ["unique"] : []), ...options].join(", ")
+    .map(({ fields, isFilling, isUnique, options = [] }) => {
+      const notes = [...(isUnique ? ["unique"] : []), ...options, ...(isFilling ? ["filling"] : [])].join(", ")
       return `${fieldsText(fields)}${notes && ` (${notes})`}`
     })
     .join(", ")
@@ -75,15 +72,19 @@ export const collections = Command.make(
       ...(hasReferences ? [referencesText(shape)] : []),
       ...(hasQueues ? [queue === undefined ? "" : messagesText(queue)] : [])
     ])
+    const backfills = found.flatMap(({ backfill, name }) => (backfill ? { collection: name, ...backfill } : []))
     yield* print(found, () =>
       found.length === 0
         ? "there are no collections"
-        : table(["name", "rows", "key", "indexes", ...optional], lines, new Set(["rows"]))
+        : [
+            table(["name", "rows", "key", "indexes", ...optional], lines, new Set(["rows"])),
+            ...backfillLines(backfills)
+          ].join("\n")
     )
   }, Effect.scoped)
 ).pipe(
   Command.withDescription(
-    "List the collections, queues and counters, with their keys, indexes, references and messages. A count that is only a lower bound has a + sign, or isPartial with --json"
+    "List the collections, queues and counters, with their keys, indexes, references, messages and unfinished backfills. A count that is only a lower bound has a + sign, or isPartial with --json"
   ),
   Command.withExamples([
     {

@@ -9,6 +9,7 @@ import {
   decodeValue,
   encodeValue,
   packKey,
+  progressKey,
   restOf,
   rowsOf,
   shapeKey,
@@ -65,8 +66,10 @@ export const replaceShape = async (transaction: Transact, name: string): Promise
     })
   }
   if (key === undefined) return false
-  await transaction(async (txn) =>
+  await transaction(async (txn) => {
     txn.put(shapeKey(name), encodeValue({ version: 1, key, unique: [], index: [], migrations }))
-  )
+    // The new shape counts its changes from 0 again, which could make the position of an old backfill valid.
+    txn.delete(progressKey(name))
+  })
   return true
 }

@@ -46,7 +46,7 @@ test.each([
     await downgraded.promise
     await end(job, consumer)
   }
-  const consumer = db.in(mails).consume(handler, { retry: "1h" })
+  const consumer = db.in(mails).consume(handler, { retry: "1h", stopTimeout: "1s" })
   await started.promise
   await downgrade()
   downgraded.resolve()

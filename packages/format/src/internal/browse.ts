@@ -2,12 +2,14 @@
  * Exports for ReefKV's own packages only. The public exports are repeated here, so that a file needs only one import.
  */
 export {
+  type Backfill,
   collectionNamed,
   findNames,
   findShape,
   findShapes,
   indexNamed,
   isQueue,
+  listBackfills,
   type Relations,
   readsAtOnce
 } from "../browse/collections.ts"

@@ -13,9 +13,15 @@ import { RowView } from "./RowView.tsx"
 import { type CollectionsRoute, listLink, routeOf } from "./route.ts"
 import { RefreshContext, useAnswer } from "./useAnswer.ts"
 
-const Size = ({ collection: { hasMore, queue, rows } }: { readonly collection: CollectionRow }) => {
+const Size = ({ collection: { backfill, hasMore, queue, rows } }: { readonly collection: CollectionRow }) => {
   const short = (count: number, isMore: boolean) => `${whole(count)}${isMore ? "+" : ""}`
-  if (queue === undefined) return <small>{short(rows, hasMore)}</small>
+  if (queue === undefined)
+    return (
+      <small>
+        {short(rows, hasMore)}
+        {backfill && ", filling"}
+      </small>
+    )
   const { dead, waiting } = queue
   return (
     <small>

@@ -3,6 +3,7 @@ import type { RowsPage } from "@reefkv/server/dashboard"
 import { counted } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
+import { Backfill } from "./Backfill.tsx"
 import { type CollectionProps, Pages, Pending, Time } from "./parts.tsx"
 import { References } from "./References.tsx"
 import { listLink, queryWith, rowLink } from "./route.ts"
@@ -48,12 +49,10 @@ export const Rows = ({ collection, query }: CollectionProps) => {
     <>
       <h2>{isSearch ? <a href={listLink(name)}>{name}</a> : name}</h2>
       <References collection={collection} />
+      <Backfill collection={collection} />
       <SearchForm collection={collection} query={query} />
       {index?.isFilling && (
-        <p className="notice">
-          This index is still being filled, so the search can miss older rows. The index is only filled while a program
-          that defines it is running.
-        </p>
+        <p className="notice">This index is still being filled, so the search can miss older rows.</p>
       )}
       <Pending {...answer} />
       {page?.rows.length === 0 && (

@@ -3,7 +3,7 @@ import { oldestVersionOf } from "../../schemas/upgraded.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isQueueRows } from "../definitions/queueRows.ts"
 import { isSameReference } from "../definitions/references.ts"
-import { type AnyCollection, checkFit, type Demands, defaultsAt, dueIn } from "./fitShape.ts"
+import { type AnyCollection, checkFit, type Demands, defaultsAt, dueIn, type Need } from "./fitShape.ts"
 import { defaultedWith, firstDefaulted } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -70,6 +70,7 @@ export const additionsTo = (
   if (!isBehind && missing.length === 0 && defaulted === undefined) return undefined
   return {
     references: migratedReferences(shape, definition),
+    fresh: withDueRewrites(shape, demands.needs),
     migrations: shape.migrations,
     downgradingTo: shape.downgradingTo,
     defaulted: defaulted ?? shape.defaulted,
@@ -93,6 +94,15 @@ export const migratedReferences = (shape: StoredShape, definition: AnyCollection
     const own = definition.references?.find(({ stored }) => !one.isInKey && isSameReference(stored, one))
     return { ...one, migrations: Math.max(one.migrations, own?.stored.migrations ?? 0) }
   })
+
+/** Marks the stored indexes whose fields a migration may have changed. The end of the rewrite replaces the mark. */
+export const withDueRewrites = (shape: StoredShape, needs: ReadonlyArray<Need>): StoredShape["fresh"] => {
+  const marked = dueIn(shape, needs).flatMap(({ field, migrations: due }) => {
+    const known = shape.fresh.find((one) => one.field === field) ?? { field, migrations: 0, hasDefault: false }
+    return known.migrations < due && indexIn(shape, field) !== undefined ? { ...known, due } : []
+  })
+  return [...shape.fresh.filter(({ field }) => !marked.some((one) => one.field === field)), ...marked]
+}
 
 export const withAdded = (
   shape: StoredShape,
