@@ -44,14 +44,14 @@ test("an UnrecoverableError makes a dead letter at the first attempt", async () 
   expect(await Array.fromAsync(mails.dead())).toMatchObject([{ value: "tea", attempts: 1 }])
 })
 
-test("a row from one copy's database is not transformed again by the other's", async () => {
-  const value = z.object({ password: z.string().transform((text) => `#${text}`) })
-  const users = collection("users", { key: [Number], value })
+test("a row from one copy's database keeps its hidden field in the other's", async () => {
+  const users = collection("users", { key: [Number], value: z.object({ name: z.string() }) })
+  const newer = collection("users", { key: [Number], value: z.object({ name: z.string(), plan: z.string() }) })
   await using db = await open()
   await using other = await openInSecond()
-  await db.in(users).put(1, { password: "tea" })
+  await db.in(newer).put(1, { name: "Ada", plan: "paid" })
   await other.in(users).put(1, await db.in(users).get(1))
-  expect(await other.in(users).get(1)).toEqual({ password: "#tea" })
+  expect(await other.in(newer).get(1)).toEqual({ name: "Ada", plan: "paid" })
 })
 
 test("a job can send its own id through the other copy's database", async () => {

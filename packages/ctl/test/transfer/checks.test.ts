@@ -1,5 +1,6 @@
 /** An import reads its own export and those of other databases, and checks what it stores. */
 import { describe, expect, test } from "bun:test"
+import { collection, unchecked } from "../../../reefkv/src/index.ts"
 import { foreign, offers, people, posts, revised, tickets, trimming } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
@@ -20,7 +21,9 @@ describe.each(["csv", "jsonl"] as const)("an export as %s", (format) => {
   test("keeps what transforms have made, although the schema refuses it as input", async () => {
     await using from = await openFiles()
     await using to = await openFiles()
-    await from.db.in(offers).put([1], { name: "Tea", cents: 50, until: "2030-01-01", hash: "abc" })
+    // An earlier release has accepted this schema, and stored its output.
+    const stored = { name: "Tea", cents: 5000, until: new Date("2030-01-01"), hash: "hash(abc)" }
+    await from.db.in(collection("offers", { key: [Number], value: unchecked() })).put([1], stored)
     const text = await from.exported("offers", options)
     expect(await to.imported("offers", text.replace("5000", "7000"), options)).toMatch(/^0 stored; line \d: cents: /)
     expect(await to.imported("offers", text.replace("Tea", "007"), options)).toBe(1)

@@ -31,7 +31,7 @@ export const texts = collection("texts", { key: [String], value: z.record(z.stri
 
 export const prices = collection("prices", {
   key: [String],
-  value: z.object({ name: z.string(), cents: z.number().transform((euros) => euros * 100) })
+  value: z.object({ name: z.string(), cents: z.number().transform(Math.round) })
 })
 
 const renamed = ({ mail }: { mail: string }) => ({ email: mail })

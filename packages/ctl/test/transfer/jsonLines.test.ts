@@ -69,10 +69,10 @@ test("an error keeps its class, cause and properties", async () => {
   expect(read).toMatchObject({ message: "no", cause: 5n, status: 404, stack: error.stack })
 })
 
-test("transforms run for plain rows, and not again for exported ones", async () => {
+test("transforms run for plain rows, and exported ones are checked", async () => {
   await using files = await openFiles()
   expect(
-    await files.imported("prices", lines({ sku: "a", name: "Tea", cents: 2 }), { definition, keyFields: ["sku"] })
+    await files.imported("prices", lines({ sku: "a", name: "Tea", cents: 199.9 }), { definition, keyFields: ["sku"] })
   ).toBe(1)
   const text = await files.exported("prices", { definition })
   expect(await files.imported("prices", text, { definition, overwrite: true })).toBe(1)

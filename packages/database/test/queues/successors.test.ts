@@ -1,8 +1,6 @@
 /** `job.again`, and the group and priority of jobs. */
 import { expect, test } from "bun:test"
 import { AsyncResource } from "node:async_hooks"
-import { z } from "zod"
-import { queue } from "../../../reefkv/src/index.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, pause, start } = jobWorld()

@@ -55,22 +55,16 @@ test("the older version refuses to update a row beyond its constraint, and loses
   expect(await upTo(9).get(1)).toEqual({ name: "Grace", visits: 0 })
 })
 
-test("a price is converted as the table in the guide on deploys says", async () => {
-  await using db = await open({ onEvent: () => {} })
-  const value = z.object({ name: z.string(), price: z.number().transform((euros) => euros * 100) })
-  const items = db.in(collection("items", { key: [Number], value }))
-  const priceAfter = async (key: number, write: (row: z.output<typeof value>) => Promise<unknown>) => {
-    await items.clear()
-    await items.put(1, { name: "tea", price: 4.5 })
-    await write((await items.get(1)) ?? expect.unreachable())
-    return (await items.get(key))?.price
-  }
-  expect(await priceAfter(1, (row) => items.put(1, { ...row, name: "chai" }))).toBe(450)
-  expect(await priceAfter(1, () => items.patch(1, { price: 450 }))).toBe(45_000)
-  expect(await priceAfter(1, (row) => items.put(1, row, { fresh: true }))).toBe(45_000)
-  expect(await priceAfter(2, (row) => items.put(2, row))).toBe(450)
-  expect(await priceAfter(2, (row) => items.put(2, { ...row }))).toBe(45_000)
-  expect(await priceAfter(1, (row) => items.patch(1, { price: 5 }).then(() => items.put(1, { ...row })))).toBe(45_000)
+test("euros become cents in onWrite, and not in the schema", async () => {
+  await using db = await open()
+  const converting = z.object({ price: z.number().transform((euros) => euros * 100) })
+  const refused = db.in(collection("items", { key: [Number], value: converting })).put(1, { price: 4.5 })
+  await expect(refused).rejects.toThrow("price: the schema changes its own output")
+  const value = z.object({ euros: z.number(), cents: z.number().optional() })
+  const onWrite = (row) => ({ ...row, cents: row.euros * 100 })
+  const items = db.in(collection("items", { key: [Number], value, onWrite }))
+  await items.put(1, { euros: 4.5 })
+  expect(await items.update(1, (row) => row)).toEqual({ euros: 4.5, cents: 450 })
 })
 
 test("a prefix needs an array, also for a key of one part", async () => {

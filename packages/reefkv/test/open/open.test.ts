@@ -62,8 +62,11 @@ test('a database in a directory named ":memory:" opens only by its path', async 
 test("a listener gets a sign of a wrong result, but does not hide it", async () => {
   const events: Array<string> = []
   await using db = await open({ slowMs: 0, onEvent: ({ type }) => void events.push(type) })
-  await db.in(collection("rows", { key: [Number], value: unchecked() })).put([1], {})
-  await db.in(collection("rows", { key: [Number], value: z.object({ price: z.number() }) })).get([1])
-  expect(events).toEqual(expect.arrayContaining(["field-missing", "slow-call"]))
-  expect(warnings).toEqual([expect.stringContaining("price")])
+  const teams = collection("teams", { key: [Number], value: unchecked() })
+  const rows = { key: [Number], value: z.object({ team: z.number() }), index: ["team"] }
+  await db.in(collection("rows", rows)).put([1], { team: 1 })
+  await db.in(collection("rows", { ...rows, references: [{ on: "team", to: teams }] })).get([1])
+  await awaitCondition(() => events.includes("reference-not-stored"), "the event")
+  expect(events).toContain("slow-call")
+  expect(warnings).toEqual([expect.stringContaining("team")])
 })

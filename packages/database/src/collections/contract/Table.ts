@@ -226,10 +226,7 @@ export interface Table<
     field: F,
     options?: ListByOptions<Key, Output, Field, F> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>
-  /**
-   * Creates the row, or replaces its value and its expiry time. The parts of the value that equal the stored row are
-   * neither stripped nor transformed again. The collection's option `fresh` transforms them.
-   */
+  /** Creates the row, or replaces its value and its expiry time. */
   put(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */
   insert(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
@@ -238,8 +235,8 @@ export interface Table<
    * such row. The row keeps its expiry time. `change` cannot wait for other calls of the transaction, because a
    * transaction runs its writes one at a time.
    *
-   * The schema validates the whole value, but transforms only the parts that `change` has changed. A part that equals
-   * the stored part is not transformed again. If you want it to be transformed, use `put` with `fresh`.
+   * The schema validates the whole value. The call is refused if the schema would change a stored field that `change`
+   * has left alone, unless the field is computed.
    */
   update(key: GivenKey<Key>, change: (value: Output) => Given<Input>): Promise<Output | undefined>
   /**
@@ -258,12 +255,10 @@ export interface Table<
    */
   upsert(key: GivenKey<Key>, change: (value: Output | undefined) => Given<Input>, options?: PutOptions): Promise<Output>
   /**
-   * Replaces the given fields, and returns the new value. Returns undefined if there is no such row. The schema treats
-   * each given field as new input, unless the field holds an object that a read has returned. The other fields are
-   * kept, as in an `update`. A nested object is replaced as a whole.
+   * Replaces the given fields, and returns the new value. Returns undefined if there is no such row. The other fields
+   * are kept as in an `update`, but may violate the schema's constraints. A nested object is replaced as a whole.
    *
-   * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`. A copy of
-   * the stored row, or of an object in it, is refused too if the schema would transform its values again.
+   * A field that is undefined, or that the schema does not know, is refused. To remove a field, use `update`.
    */
   patch(key: GivenKey<Key>, fields: Given<Partial<Input>>): Promise<Output | undefined>
   /**

@@ -63,7 +63,10 @@ test.each([
 })
 
 test("a path finds the value that a transform has nested", async () => {
-  const value = z.object({ [on]: z.int() }).transform((form) => ({ price: { cents: form[on] } }))
+  const value = z.union([
+    z.object({ [on]: z.int() }).transform((form) => ({ price: { cents: form[on] } })),
+    z.object({ price: z.object({ cents: z.int() }) })
+  ])
   const table = tableOf("forms", { value })
   await table.put(0, { [on]: 5 })
   expect(await table.list().sum(on)).toBe(5)

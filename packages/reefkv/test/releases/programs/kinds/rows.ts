@@ -48,7 +48,7 @@ const define = (p: Program, model: Model) => {
   const options = {
     key: [Number],
     ...(!p.mistake(0.3) && { keyFields: ["id"], ...p.some({ generate: "serial" }, 0.5) }),
-    ...p.some({ fresh: p.rng.chance(0.5), groupCommit: true, onWrite }, 0.25),
+    ...p.some({ groupCommit: true, onWrite }, 0.25),
     // Without an index, a `put` does not read the row that it replaces.
     ...(!p.mistake(0.1) && { index: indexes.map(withOptions), unique: [withOptions("name")] })
   }

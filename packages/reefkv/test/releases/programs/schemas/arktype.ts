@@ -1,6 +1,6 @@
 import { type } from "arktype"
 import { generatedDate } from "../side/virtualClock.ts"
-import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
+import { hasTeam, hasValidNote, isNatural, orZero, rounded, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
 const stripping = (shape) => type({ ...shape, "+": "delete" })
@@ -22,9 +22,9 @@ export const arktype: Library = {
     preprocessed: [type("unknown").pipe(orZero, type("number")), "=", null],
     coerced: type("string | number").pipe((given) => Number(given), type("number")),
     trimmed: "string.trim",
-    cents: type("number").pipe(toCents),
-    parsed: "string.date.parse",
-    piped: type("string").pipe((text) => text.length, type("number")),
+    rounded: type("number").pipe(rounded),
+    parsed: type("string.date.parse").or("Date"),
+    piped: type("string").pipe((text) => text.toUpperCase(), type("string")),
     refined: type("number").narrow(isNatural),
     union: "string | number",
     tagged: type({ type: "'card'", last: "number" }).or({ type: "'cash'" }),

@@ -1,5 +1,5 @@
 import { generatedDate } from "../side/virtualClock.ts"
-import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
+import { hasTeam, hasValidNote, isNatural, orZero, rounded, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
 /** Effect 3 and 4 write these alike. */
@@ -11,7 +11,6 @@ const commonFields = (S) => ({
   optional: S.optional(S.String),
   nullable: S.NullOr(S.String),
   trimmed: S.Trim,
-  parsed: S.DateFromString,
   nested: S.Struct({ city: S.String, zip: S.optional(S.Number) }),
   lines: S.Array(S.Struct({ id: S.Number, count: S.Number }))
 })
@@ -46,6 +45,7 @@ export const effect4 = ({ Effect, Schema: S, SchemaGetter }): Library => {
       ...commonFields(S),
       bigint: S.BigInt,
       date: S.Date,
+      parsed: S.Union([S.Date, S.DateFromString]),
       bytes: S.Uint8Array,
       choice: S.Literals(["free", "paid"]),
       defaulted: withDefault(S.Number, () => 5),
@@ -53,8 +53,8 @@ export const effect4 = ({ Effect, Schema: S, SchemaGetter }): Library => {
       preprocessed: withDefault(converted(S.Unknown, S.Number, orZero), () => null),
       coerced: S.Union([S.Number, S.NumberFromString]),
       caught: S.Number.check(S.makeFilter(isNatural)).pipe(S.catchDecoding(() => Effect.succeedSome(0))),
-      cents: converted(S.Number, S.Number, toCents),
-      piped: converted(S.String, S.Number, (text) => text.length),
+      rounded: converted(S.Number, S.Number, rounded),
+      piped: converted(S.String, S.String, (text) => text.toUpperCase()),
       filled: converted(S.optional(S.String), S.optional(S.String), (text) => text ?? "none"),
       refined: S.Number.check(S.makeFilter(isNatural)),
       union: S.Union([S.String, S.Number]),
@@ -90,6 +90,7 @@ export const effect3 = ({ Schema: S }): Library => {
       ...commonFields(S),
       bigint: S.BigIntFromSelf,
       date: S.DateFromSelf,
+      parsed: S.Union(S.DateFromSelf, S.DateFromString),
       bytes: S.Uint8ArrayFromSelf,
       choice: S.Literal("free", "paid"),
       defaulted: S.optionalWith(S.Number, { default: () => 5 }),
@@ -97,8 +98,8 @@ export const effect3 = ({ Schema: S }): Library => {
       preprocessed: converted(S.Unknown, S.Number, orZero),
       coerced: S.Union(S.Number, S.NumberFromString),
       coercedText: converted(S.Unknown, S.String, (given) => String(given)),
-      cents: converted(S.Number, S.Number, toCents),
-      piped: converted(S.String, S.Number, (text) => text.length),
+      rounded: converted(S.Number, S.Number, rounded),
+      piped: converted(S.String, S.String, (text) => text.toUpperCase()),
       filled: converted(S.UndefinedOr(S.String), S.String, (text) => text ?? "none"),
       refined: S.Number.pipe(S.filter(isNatural)),
       union: S.Union(S.String, S.Number),

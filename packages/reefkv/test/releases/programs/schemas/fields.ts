@@ -22,7 +22,7 @@ export const inputsOf: Readonly<Record<string, () => ReadonlyArray<unknown>>> = 
   coercedText: () => [absent, "a", 2],
   caught: () => [absent, 1, "a", -1],
   trimmed: () => ["a", " b "],
-  cents: () => [1, 4.5, 100],
+  rounded: () => [1, 4.5, 100],
   parsed: () => ["2020-01-01T00:00:00.000Z", "2021-01-01T00:00:00.000Z"],
   piped: () => ["a", "abc"],
   filled: () => [absent, "a"],
@@ -79,7 +79,7 @@ export const badValues = (): ReadonlyArray<unknown> => [
 ]
 
 export const isNatural = (number: number): boolean => number >= 0
-export const toCents = (euros: number): number => euros * 100
+export const rounded = (number: number): number => Math.round(number)
 export const orZero = (given: unknown): unknown => given ?? 0
 export const hasTeam = (row): boolean => row.team >= 0
 export const withSlug = (row) => ({ ...row, slug: `team-${row.team}` })

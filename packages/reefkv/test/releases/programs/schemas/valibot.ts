@@ -1,6 +1,6 @@
 import * as v from "valibot"
 import { generatedDate } from "../side/virtualClock.ts"
-import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
+import { hasTeam, hasValidNote, isNatural, orZero, rounded, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
 export const valibot: Library = {
@@ -22,15 +22,15 @@ export const valibot: Library = {
     coercedText: v.pipe(v.nullish(v.unknown()), v.transform(String), v.string()),
     caught: v.fallback(v.pipe(v.number(), v.minValue(0)), 0),
     trimmed: v.pipe(v.string(), v.trim()),
-    cents: v.pipe(v.number(), v.transform(toCents)),
-    parsed: v.pipe(
+    rounded: v.pipe(v.number(), v.transform(rounded)),
+    parsed: v.union([v.date(), v.pipe(
       v.string(),
       v.transform((text) => new Date(text))
-    ),
+    )]),
     piped: v.pipe(
       v.string(),
-      v.transform((text) => text.length),
-      v.number()
+      v.transform((text) => text.toUpperCase()),
+      v.string()
     ),
     filled: v.pipe(
       v.optional(v.string()),

@@ -1,5 +1,5 @@
 import { generatedDate } from "../side/virtualClock.ts"
-import { hasTeam, hasValidNote, isNatural, orZero, toCents, withSlug, withTeamOfNote } from "./fields.ts"
+import { hasTeam, hasValidNote, isNatural, orZero, rounded, withSlug, withTeamOfNote } from "./fields.ts"
 import type { Library } from "./libraries.ts"
 
 /** All three variants of zod write these alike. */
@@ -45,12 +45,12 @@ const classic = (z): Library => ({
     preprocessed: z.preprocess(orZero, z.number()),
     caught: z.number().min(0).catch(0),
     trimmed: z.string().trim(),
-    cents: z.number().transform(toCents),
-    parsed: z.string().transform((text) => new Date(text)),
+    rounded: z.number().transform(rounded),
+    parsed: z.union([z.date(), z.string().transform((text) => new Date(text))]),
     piped: z
       .string()
-      .transform((text) => text.length)
-      .pipe(z.number()),
+      .transform((text) => text.toUpperCase())
+      .pipe(z.string()),
     filled: z
       .string()
       .optional()
@@ -92,8 +92,8 @@ export const zodMini = async (): Promise<Library> => {
       preprocessed: z.pipe(z.transform(orZero), z.number()),
       caught: z.catch(z.number().check(z.minimum(0)), 0),
       trimmed: z.string().check(z.trim()),
-      cents: z.number().check(z.overwrite(toCents)),
-      parsed: z.codec(z.string(), z.date(), { decode: (text) => new Date(text), encode: (date) => date.toISOString() }),
+      rounded: z.number().check(z.overwrite(rounded)),
+      parsed: z.union([z.date(), z.codec(z.string(), z.date(), { decode: (text) => new Date(text), encode: (date) => date.toISOString() })]),
       refined: z.number().check(z.refine(isNatural)),
       tags: z._default(z.array(z.string()), [])
     },
