@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { z } from "zod"
+import { awaitCondition } from "../../../process/src/testing/awaitCondition.ts"
 import { collection, type Database, open, unchecked } from "../../src/index.ts"
 import { databaseForEachTest } from "../../src/testing.ts"
 import driver from "../../src/unstorage.ts"
@@ -66,7 +67,7 @@ test("a listener gets a sign of a wrong result, but does not hide it", async () 
   const rows = { key: [Number], value: z.object({ team: z.number() }), index: ["team"] }
   await db.in(collection("rows", rows)).put([1], { team: 1 })
   await db.in(collection("rows", { ...rows, references: [{ on: "team", to: teams }] })).get([1])
-  await awaitCondition(() => events.includes("reference-not-stored"), "the event")
+  await awaitCondition("the event", () => events.find((type) => type === "reference-not-stored"))
   expect(events).toContain("slow-call")
   expect(warnings).toEqual([expect.stringContaining("team")])
 })

@@ -73,6 +73,8 @@ const leftOut: ReadonlyArray<string> = [
   "Database#backup",
   "Database#flushBackup",
   "Database#restore",
+  // Today's code refuses it.
+  "CollectionOptions#fresh",
   // `Database#close` calls it.
   "ByteStore#close",
   // These are optional members, which only snapshots have.

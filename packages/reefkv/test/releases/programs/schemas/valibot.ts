@@ -23,10 +23,13 @@ export const valibot: Library = {
     caught: v.fallback(v.pipe(v.number(), v.minValue(0)), 0),
     trimmed: v.pipe(v.string(), v.trim()),
     rounded: v.pipe(v.number(), v.transform(rounded)),
-    parsed: v.union([v.date(), v.pipe(
-      v.string(),
-      v.transform((text) => new Date(text))
-    )]),
+    parsed: v.union([
+      v.date(),
+      v.pipe(
+        v.string(),
+        v.transform((text) => new Date(text))
+      )
+    ]),
     piped: v.pipe(
       v.string(),
       v.transform((text) => text.toUpperCase()),

@@ -93,7 +93,10 @@ export const zodMini = async (): Promise<Library> => {
       caught: z.catch(z.number().check(z.minimum(0)), 0),
       trimmed: z.string().check(z.trim()),
       rounded: z.number().check(z.overwrite(rounded)),
-      parsed: z.union([z.date(), z.codec(z.string(), z.date(), { decode: (text) => new Date(text), encode: (date) => date.toISOString() })]),
+      parsed: z.union([
+        z.date(),
+        z.codec(z.string(), z.date(), { decode: (text) => new Date(text), encode: (date) => date.toISOString() })
+      ]),
       refined: z.number().check(z.refine(isNatural)),
       tags: z._default(z.array(z.string()), [])
     },
