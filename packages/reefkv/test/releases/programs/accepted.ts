@@ -39,6 +39,32 @@ export const accepted: ReadonlyArray<Accepted> = [
       previousStep.events.some((event) => event.startsWith('{type: "search-type-mismatch"'))
   },
   {
+    change: "The event `value-not-stored` is gone",
+    example: "deploys/zod3/2",
+    covers: ({ at, context: { previousStep }, previous, today }) =>
+      at === "events" &&
+      (previous.startsWith('{type: "value-not-stored"') ||
+        previousStep.events.includes(today.replace('{type: "index-unused"', '{type: "value-not-stored"')))
+  },
+  {
+    change: "a read fails if the row lacks a required field",
+    example: "deploys/zodMini/3",
+    covers: ({ at, previous, today, traits }) =>
+      at === "events"
+        ? previous.startsWith('{type: "field-missing"')
+        : traits.some((trait) => trait === "forgotten field" || trait === "broken migration") &&
+          /^throws CollectionError\(reason: "invalid-value", collection: "users", key: \[\d+\], field: /.test(today)
+  },
+  {
+    change: "A default from the clock gives old rows one time",
+    example: "deploys/zod/1",
+    covers: ({ at, previous, today, traits }) => {
+      const withoutTimes = (text: string) => text.replace(/generated: Date\(\d+\)/g, "")
+      if (at === "stored" && today.startsWith('["users", 2, 6, ')) return true
+      return traits.includes("field generated") && at !== "stored" && withoutTimes(previous) === withoutTimes(today)
+    }
+  },
+  {
     change: "a lock's `token` is always a timestamp",
     example: "counters/unchecked/0",
     covers: ({ at, previous, today }) => at === "Database#lock" && /^\d+n$/.test(previous) && today === "<timestamp>"
