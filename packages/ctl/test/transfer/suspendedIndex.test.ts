@@ -1,4 +1,4 @@
-/** A killed schema change can leave a unique index suspended, and only a definition can enforce it then. */
+/** An import writes no duplicate while a unique index is not filled, or release 0.13 has left it suspended. */
 import { expect, test } from "bun:test"
 import { updateShape, withState } from "../../../database/src/collections/shapes/storedShape.ts"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
@@ -19,9 +19,7 @@ const suspended = async () => {
 test("an import without a definition writes no duplicate", async () => {
   await using files = await suspended()
   const exported = await files.exported("users")
-  expect(await files.imported("users", exported.replace("[1]", "[2]"))).toMatch(
-    /^0 stored.*being rebuilt.*--definition/
-  )
+  expect(await files.imported("users", exported.replace("[1]", "[2]"))).toMatch(/^0 stored.*being built.*--definition/)
 })
 
 test.each([
@@ -33,7 +31,7 @@ test.each([
   const file = (await from.exported("users")).replace('"migrations":0', migrations)
   expect(file).toContain(migrations)
   expect(await to.imported("users", file)).toBe(1)
-  await expect(to.db.in(users).insert([2], { mail: "ada" })).rejects.toMatchObject({ reason: "taken" })
+  await expect(to.db.in(users).insert([2], { mail: "ada" })).rejects.toMatchObject({ reason: "other-shape" })
   await to.db.indexed(users)
   expect(await to.db.checkIndexes(users)).toMatchObject({ entries: 1, faults: 0 })
 })

@@ -43,11 +43,11 @@ describe.each(archivesOf("unfinished"))("%s", (archive) => {
     expect(guardsIn(await storedShape(db, name))).toEqual(saved)
   })
 
-  test.each(["upgrade", "downgrade"])("a suspended index is enforced, and whole after the %s", async (call) => {
+  test.each(["upgrade", "downgrade"])("a suspended index stops writes, and is whole after the %s", async (call) => {
     await using sample = await openSample(archive)
     const { db } = sample
     expect(await storedShape(db, "slides")).toMatchObject({ suspended: ["at"], migrations: 1_001, realMigrations: 1 })
-    expect(await outcomeOf(db.in(defined.slides).insert(-1, { at: 5_296 }))).toBe("taken")
+    expect(await outcomeOf(db.in(defined.slides).insert(-1, { at: 5_296 }))).toBe("other-shape")
     await (call === "upgrade" ? db.upgrade(defined.slides) : db.downgrade(defined.slides, { migrations: 0 }))
     const [slides, shift] = call === "upgrade" ? [defined.slides, 1] : [defined.oldSlides, 0]
     expect(await db.in(slides).list().values()).toEqual(slidePositions.map((at) => ({ at: at + shift })))

@@ -1,18 +1,18 @@
 /** The deploys of the sweep: the programs that run, and the schema change that is interrupted. */
 import { collection, type Database, unchecked } from "../../src/index.ts"
 
+const today = { collection, unchecked }
+type Library = typeof today
+
 export interface Program {
   /** Each call returns a new definition, as at the start of a process. */
-  readonly define: () => ReturnType<typeof collection>
+  readonly define: (library?: Library) => ReturnType<typeof collection>
   /** The stored value for two numbers. Rows collide in every program if they agree in a number that is unique. */
   readonly row: (a: number, b: number) => Record<string, unknown>
   readonly unique: ReadonlyArray<string>
   readonly searched: ReadonlyArray<string>
-  /**
-   * Limits the program to the numbers of the first rows, or to the others. That keeps it from the two collisions that
-   * the manual does not promise to refuse.
-   */
-  readonly writesOnly?: "first" | "others"
+  /** True for a program on the previous release. */
+  readonly isPrevious?: boolean
 }
 
 type Change = (db: Database) => Promise<unknown>
@@ -21,19 +21,17 @@ export interface Deploy {
   readonly name: string
   /** The oldest comes first, and writes the first rows. */
   readonly programs: ReadonlyArray<Program>
-  readonly firstRow?: Program["row"]
   readonly prepare?: Change
   readonly change: Change
   /** Begins while `change` stands still, and stands still itself while `change` continues. */
   readonly rival?: Change
 }
 
-const program = (row: Program["row"], options, more = {}): Program => ({
-  define: () => collection("rows", { key: [Number], value: unchecked(), ...options }),
+const program = (row: Program["row"], options): Program => ({
+  define: (library = today) => library.collection("rows", { key: [Number], value: library.unchecked(), ...options }),
   row,
   unique: options.unique ?? [],
-  searched: [...(options.unique ?? []), ...(options.index ?? [])],
-  ...more
+  searched: [...(options.unique ?? []), ...(options.index ?? [])]
 })
 
 /** A program whose rows have two fields. The first `count` of them are unique. */
@@ -53,17 +51,18 @@ const mapping = (up, down) => ({
   down: (row) => ({ ...row, a: down(row.a) }),
   keeps: ["b"]
 })
-const mapped = (toA, migrations, more = {}): Program =>
-  program((a, b) => ({ a: toA(a), b }), { unique: ["a"], index: ["b"], migrations }, more)
+const mapped = (toA, migrations): Program =>
+  program((a, b) => ({ a: toA(a), b }), { unique: ["a"], index: ["b"], migrations })
 
-const same = (a) => a
 const next = (a) => a + 1
 const mirrored = (a) => 3 - a
 const text = (a) => `v${a}`
 const shift = mapping(next, (a) => a - 1)
-const fold = mapping((a) => a.toLowerCase(), same)
-const upperCase = (a, b) => ({ a: `V${a}`, b })
-const apart = { writesOnly: "others" }
+const fold = mapping(
+  (a) => a.toLowerCase(),
+  (a) => a.toUpperCase()
+)
+const loud = mapped((a) => `V${a}`, [])
 
 const reversible = (name: string, older: Program, newer: Program, more = {}): Array<Deploy> => {
   const upgrade: Change = (db) => db.upgrade(newer.define())
@@ -78,23 +77,47 @@ const reversible = (name: string, older: Program, newer: Program, more = {}): Ar
 const toC = renaming({ a: "c", b: "b" })
 const [first, second] = [named("a", "b", 1), named("c", "b", 1, [toC])]
 const third = named("d", "b", 1, [toC, renaming({ c: "d", b: "b" })])
-const folded = mapped(text, [fold.up], apart)
-const shifted = mapped(next, [shift.up], apart)
+const folded = mapped(text, [fold.up])
+const shifted = mapped(next, [shift.up])
+const shifting = mapped(next, [shift])
 const withoutB = program(first.row, { unique: ["a"] })
 const withNextB = program((a, b) => ({ a, b: b + 1 }), {
   unique: ["a"],
   index: ["b"],
-  migrations: [(row) => ({ ...row, b: row.b + 1 })]
+  migrations: [{ up: (row) => ({ ...row, b: row.b + 1 }), keeps: ["a"] }]
 })
+
+const renamedByStep = named("c", "b", 1, [{ rename: { a: "c" } }])
+const dropping = program((a) => ({ a }), { unique: ["a"], migrations: [{ drop: ["b"] }] })
+/** The older program of a drop must accept rows without the field, so it does not search by it. */
+const beforeDrop = { ...first, searched: ["a"] }
+const previous = (one: Program): Program => ({ ...one, isPrevious: true })
+
+/** Deploys beside programs on the previous release. Such a program cannot have the steps rename and drop. */
+export const mixedDeploys: ReadonlyArray<Deploy> = [
+  ...reversible("the step rename", previous(first), renamedByStep),
+  ...reversible("the step drop", previous(beforeDrop), dropping),
+  ...reversible("a shift in both releases", first, shifting, {
+    programs: [previous(first), previous(shifting), shifting]
+  }),
+  ...reversible("a rename in both releases", first, second, { programs: [previous(first), previous(second), second] }),
+  {
+    name: "indexed: a fold without down",
+    programs: [previous(loud), folded],
+    change: (db) => db.indexed(folded.define())
+  }
+]
 
 export const deploys: ReadonlyArray<Deploy> = [
   ...reversible("a rename", first, second),
+  ...reversible("the step rename", first, renamedByStep),
+  ...reversible("the step drop", beforeDrop, dropping),
   ...reversible("an undeclared rename", first, named("c", "b", 1, [renaming({ a: "c", b: "b" }, false)])),
   ...reversible("two renames", named("a", "b", 2), named("c", "d", 2, [renaming({ a: "c", b: "d" })])),
   ...reversible("a swap of names", named("a", "b", 2), named("b", "a", 2, [renaming({ a: "b", b: "a" })])),
-  ...reversible("a shift", first, mapped(next, [shift])),
+  ...reversible("a shift", first, shifting),
   ...reversible("a reversed order", first, mapped(mirrored, [mapping(mirrored, mirrored)])),
-  ...reversible("a fold", mapped(text, [], apart), mapped(text, [fold]), { firstRow: upperCase }),
+  ...reversible("a fold", loud, mapped(text, [fold])),
   {
     name: "upgrade: beside a later upgrade",
     programs: [first, second, third],
@@ -103,13 +126,12 @@ export const deploys: ReadonlyArray<Deploy> = [
   },
   {
     name: "indexed: a fold without down",
-    programs: [mapped(text, [], apart), folded],
-    firstRow: upperCase,
+    programs: [loud, folded],
     change: (db) => db.indexed(folded.define())
   },
   {
     name: "indexed: a shift without down",
-    programs: [{ ...first, writesOnly: "first" }, shifted],
+    programs: [first, shifted],
     change: (db) => db.indexed(shifted.define())
   },
   {

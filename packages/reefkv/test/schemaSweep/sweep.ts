@@ -10,6 +10,7 @@
 import { CollectionError, type Database } from "../../src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import type { Deploy, Program } from "./deploys.ts"
+import { previousIn } from "./previous.ts"
 
 export interface Case {
   readonly deploy: Deploy
@@ -66,15 +67,19 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const { pause } = world.clock
   const random = randomOf(seed * 1_000 + step)
   const faults = new Set<string>()
-  const start = (program: Program) => ({ ...program, db: world.process({ leaseMs }), definition: program.define() })
+  await using previous = deploy.programs.some((one) => one.isPrevious) ? await previousIn(world) : undefined
+  const start = (program: Program) =>
+    program.isPrevious
+      ? { ...program, db: previous.process(leaseMs), definition: program.define(previous.library) }
+      : { ...program, db: world.process({ leaseMs }), definition: program.define() }
   const running = deploy.programs.map(start)
   type Running = (typeof running)[number]
   const anyProgram = () => running[random(running.length)]
-  const anyRow = ({ row, writesOnly }: Running, a: number, b: number) =>
-    row(writesOnly === undefined ? a : (a % firstRows) + (writesOnly === "first" ? 0 : firstRows), b)
   /** Being locked out and being refused a value are the two correct ways for a call to fail. */
   const attempt = (call: Promise<unknown>) =>
-    call.catch((error) => {
+    call.catch((error): undefined => {
+      // The previous release stops at the guard of a conversion with an error that quotes it.
+      if (error.message.includes("reefkv_refuses_writes")) return
       if (!(error instanceof CollectionError && ["taken", "other-shape"].includes(error.reason)))
         faults.add(`failed call: ${error.reason ?? error}`)
     })
@@ -103,7 +108,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const collide = async () => {
     const a = random(numbers)
     const b = random(2) === 0 ? a : random(numbers)
-    const write = (one: Running) => attempt(one.db.in(one.definition).insert(++lastKey, anyRow(one, a, b)))
+    const write = (one: Running) => attempt(one.db.in(one.definition).insert(++lastKey, one.row(a, b)))
     const pair = [anyProgram(), anyProgram()]
     if (random(2) === 0) await Promise.all(pair.map(write))
     else for (const one of pair) await write(one)
@@ -117,7 +122,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   const probe = async () => {
     const [one, key, value] = [running.at(-1), ++lastKey, random(2) * firstRows + random(expiring)]
     const table = one.db.in(one.definition)
-    await attempt(table.insert(key, anyRow(one, value, value)))
+    await attempt(table.insert(key, one.row(value, value)))
     for (const fault of (await attempt(compare(table, { ...one, searched: [] }, ""))) ?? []) faults.add(fault)
     await attempt(table.delete(key))
   }
@@ -125,7 +130,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   /** Begins a transaction, and returns the function that lets it write and commit. */
   const hold = async (one: Running, renews: boolean) => {
     const [begun, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    const [key, row] = [++lastKey, anyRow(one, random(numbers), random(numbers))]
+    const [key, row] = [++lastKey, one.row(random(numbers), random(numbers))]
     const body = async (tx) => {
       const table = tx.in(one.definition)
       await table.get(expiring)
@@ -157,7 +162,7 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   }
 
   const [oldest] = running
-  const firstRow = deploy.firstRow ?? oldest.row
+  const firstRow = oldest.row
   // The order of the values differs from that of the keys, so that a rewrite in either direction meets its neighbours.
   for (const [key, a] of [1, 0, 2].entries())
     await oldest.db.in(oldest.definition).put(key, firstRow(a, firstRows + key))
@@ -167,8 +172,17 @@ export const runCase = async ({ accident, deploy, seed, step }: Case) => {
   // The first deletion of expired rows is over, and the next is at least 15 s away.
   await pause(1_000)
   const newest = running.at(-1)
-  if (random(2) === 0) await newest.db.in(newest.definition).expire(expiring, "50ms")
-  else await attempt(oldest.db.in(oldest.definition).expire(expiring, "50ms"))
+  // One of the two programs can be locked out.
+  for (const one of random(2) === 0 ? [newest, oldest] : [oldest, newest])
+    if (
+      await attempt(
+        one.db
+          .in(one.definition)
+          .expire(expiring, "50ms")
+          .then(() => true)
+      )
+    )
+      break
   const held = [await hold(newest, true)]
   for (const one of running) held.push(await hold(one, false))
   const releaseSome = async () => {

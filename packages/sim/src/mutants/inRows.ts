@@ -101,7 +101,7 @@ export const inRows: MutantsByName = {
     what: "a downgrade lets processes write the old form while others still rely on the indexes of the new form",
     workload: "migrations",
     in: "downgrade",
-    from: "fresh } }) await outlastScans(work, collection)",
+    from: "fresh } }) await outlastLease(work)",
     to: "fresh } })"
   }
 }

@@ -110,10 +110,9 @@ describe("migrations", () => {
     await db.in(first).put([1], { mail: "A@x" })
     await db.in(second).put([2], { email: "B@x" }, { ttl: "1h" })
     await db.indexed(second)
-    await db.in(third).put([3], { email: "C@x" })
     const ids = async (email: string) => (await db.in(third).by("email", email).toArray()).map(([[id]]) => id)
     const check = async () => {
-      expect((await db.in(third).list().toArray()).map(([, { email }]) => email)).toEqual(["a@x", "b@x", "C@x"])
+      expect((await db.in(third).list().toArray()).map(([, { email }]) => email)).toEqual(["a@x", "b@x"])
       expect([await ids("a@x"), await ids("b@x"), await ids("A@x")]).toEqual([[1], [2], []])
     }
     await check()
@@ -147,7 +146,9 @@ describe("migrations", () => {
     const broken = db.in(collection("users", { key: [Number], value, migrations: [lower] }))
     await expect(broken.get(1)).rejects.toThrow("users[1]: migration 1 has failed: TypeError")
     expect(await broken.delete(1)).toBe(true)
-    expect(() => collection("a", { key: [Number], value, migrations: [1 as never] })).toThrow("an array of functions")
+    expect(() => collection("a", { key: [Number], value, migrations: [1 as never] })).toThrow(
+      "migrations must be an array of"
+    )
   })
 
   test("messages get migrations and defaults once, also as dead letters and when they are sent again", async () => {

@@ -1,9 +1,8 @@
 /** A migration admits no duplicate, hides no row from a search, and stops at no duplicate that does not exist. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { packKey, rowKeyOf } from "@reefkv/format/internal"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { readShape } from "../../../src/collections/shapes/storedShape.ts"
+import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
 
 let world: VirtualStore
 let db: Database
@@ -100,7 +99,7 @@ describe("during an upgrade", () => {
   })
 
   test("a paused earlier upgrade does not end the checks", async () => {
-    const third = rows({ unique: ["c"], migrations: [rename("a", "b"), rename("b", "c")] })
+    const third = rows({ unique: ["c"], migrations: [{ rename: { a: "b" } }, { rename: { b: "c" } }] })
     await db.in(first).put(1, { a: "x" })
     const [paused, resumed] = [Promise.withResolvers(), Promise.withResolvers()]
     // Stand still just before the transaction that would remove the mark, which is the one that writes the shape last.
@@ -131,26 +130,13 @@ describe("during an upgrade", () => {
     expect(outcomes).toEqual(new Set(["taken"]))
   })
 
-  test("a duplicate that the older program writes after the dry run is refused, and that program goes on", async () => {
+  test("dropIndex refuses the old name of a renamed field until the end", async () => {
     await db.in(first).put(1, { a: "x" })
-    const writeLate = async ({ migrations, upgradingFrom }) => {
-      if (migrations === 0 && upgradingFrom === 0) await db.in(first).put(2, { a: "X" })
-    }
-    await expect(watched(writeLate).upgrade(folded)).rejects.toThrow("rows[2]: the row [1] has the same a")
-    await db.in(first).put(2, { a: "Y" })
-    await db.upgrade(folded)
-    expect(await db.in(folded).by("a", "y").keys()).toEqual([[2]])
-  })
-
-  test("a transaction does not rely on a scan from before the older program's last write", async () => {
-    await db.in(folded).put(1, { a: "first" })
-    const finish = await begin(folded, (table) => table.insert(3, { a: "x" }))
-    await db.in(first).put(2, { a: "X" })
-    let outcome: string | undefined
-    await watched(async ({ downgradingTo, migrations }) => {
-      if (migrations === 1 && downgradingTo === undefined) outcome ??= await reasonOf(finish())
-    }).upgrade(folded)
-    expect(outcome).toBe("taken")
+    await expect(db.dropIndex(renamed, "a")).rejects.toThrow("a keeps a renamed field unique. Call db.upgrade first")
+    expect(await reasonOf(db.in(renamed).insert(2, { b: "x" }))).toBe("taken")
+    await db.upgrade(renamed)
+    expect(await db.dropIndex(renamed, "a")).toBe(true)
+    expect(await reasonOf(db.in(renamed).insert(2, { b: "x" }))).toBe("taken")
   })
 })
 
@@ -165,7 +151,7 @@ describe("the dry run of an upgrade refuses, before the older program is locked 
   test("duplicates in a field that has moved from unique to index, until dropIndex", async () => {
     await db.in(first).putMany(["x", "X"].map((a, id) => [id, { a }]))
     const newer = rows({ index: ["a"], migrations: [fold] })
-    await expect(db.upgrade(newer)).rejects.toThrow('Call db.dropIndex for "a" first')
+    await expect(db.upgrade(newer)).rejects.toThrow('call db.dropIndex(collection, "a")')
     expect((await shape()).migrations).toBe(0)
     await db.dropIndex(newer, "a")
     await db.upgrade(newer)
@@ -177,20 +163,33 @@ describe("the dry run of an upgrade refuses, before the older program is locked 
     const migrations = [{ up: ({ a }) => ({ b: a, show: () => a }), down: ({ b }) => ({ a: b }) }]
     expect(await reasonOf(db.upgrade(rows({ unique: ["b"], migrations })))).toBe("invalid-value")
     expect((await shape()).migrations).toBe(0)
+    await db.dropIndex(rows(), "a")
     await db.upgrade(rows({ migrations }))
   })
 })
 
 describe("before an upgrade", () => {
-  test("a value is taken if `up` gives it to another row", async () => {
-    await db.in(first).put(1, { a: "X" })
-    expect(await reasonOf(db.in(folded).insert(2, { a: "x" }))).toBe("taken")
+  test("a list's update can shift the values of a renamed field", async () => {
+    await db.in(first).putMany([1, 2, 3].map((a) => [a, { a }]))
+    expect(
+      await db
+        .in(renamed)
+        .list()
+        .update(({ b }) => ({ b: b - 1 }))
+    ).toBe(3)
+    expect(await db.in(first).list().values()).toEqual([{ a: 0 }, { a: 1 }, { a: 2 }])
   })
 
-  test("rows whose migration fails can be corrected one by one", async () => {
-    await db.in(first).putMany([1, 2].map((id) => [id, { a: id }]))
-    for (const id of [1, 2]) await db.in(folded).put(id, { a: `x${id}` })
-    expect(await db.in(folded).list().values()).toEqual([{ a: "x1" }, { a: "x2" }])
+  test.each([
+    ["keeps", { ...fold, keeps: ["a"] }, "a"],
+    ["renames", { up: ({ a }) => ({ b: a.toLowerCase() }), down: ({ b }) => ({ a: b }), renames: { a: "b" } }, "b"]
+  ])("a false %s is refused in the row that shows it", async (_, migration, field) => {
+    await db.in(first).putMany(["x", "Y"].map((a, id) => [id, { a }]))
+    const newer = rows({ unique: [field], migrations: [migration] })
+    expect(await db.in(newer).get(0)).toEqual({ [field]: "x" })
+    await expect(db.in(newer).get(1)).rejects.toThrow(`${field} is in keeps or renames, but up changes its value`)
+    expect(await reasonOf(db.in(newer).insert(2, { [field]: "Z" }))).toBe("invalid-value")
+    expect(await reasonOf(db.upgrade(newer))).toBe("invalid-value")
   })
 
   test("a write of a declared rename migrates no other row", async () => {
@@ -214,9 +213,13 @@ describe("a row that a transaction renews after it has expired", () => {
     return finish
   }
 
-  test("does not return beside a row that has taken its value in a scan", async () => {
-    const finish = await renewing(first, { a: "X" })
-    await db.in(folded).insert(2, { a: "x" })
+  test("does not return beside a row that has taken its value in a correction", async () => {
+    await db.in(rows()).putMany([2, 3].map((id) => [id, { a: "twice" }]))
+    await db.in(rows()).put(1, { a: "x" }, { ttl: "3s" })
+    expect(await reasonOf(db.indexed(first))).toBe("taken")
+    const finish = await begin(first, (table) => table.expire(1, "1h"))
+    await world.clock.pause(3_000)
+    await db.in(first).put(2, { a: "x" })
     expect(await finish()).toBe(false)
   })
 
@@ -236,6 +239,15 @@ describe("a row that a transaction renews after it has expired", () => {
   test("does not return without its index entry", async () => {
     const newer = rows({ unique: ["a"], migrations: [fold.up] })
     await db.in(first).put(1, { a: "X" }, { ttl: "10ms" })
+    const finish = await begin(newer, (table) => table.expire(1, "1h"))
+    await world.clock.pause(20)
+    await db.indexed(newer)
+    expect(await finish()).toBe(false)
+  })
+
+  test("does not return without its entry in a plain index", async () => {
+    const newer = rows({ index: ["a"], migrations: [fold.up] })
+    await db.in(rows({ index: ["a"] })).put(1, { a: "X" }, { ttl: "10ms" })
     const finish = await begin(newer, (table) => table.expire(1, "1h"))
     await world.clock.pause(20)
     await db.indexed(newer)
@@ -262,17 +274,17 @@ test("an index that is added again is migrated, although another index was refre
 })
 
 test.each([
-  ["dropIndex", first, "a", () => db.dropIndex(rows(), "a")],
+  ["dropIndex", rows({ index: ["a"] }), "a", () => db.dropIndex(rows(), "a")],
   ["an upgrade", renamed, "b", () => db.upgrade(renamed)]
 ])("a transaction that has begun before %s finds its own write", async (_, definition, field, change) => {
-  await db.in(first).put(1, { a: "draft" })
-  await db.in(definition).getBy(field, "draft")
+  await db.in(definition).put(1, { [field]: "draft" })
+  await db.in(definition).by(field, "draft").keys()
   const finish = await begin(definition, async (table) => {
     await table.put(1, { [field]: "paid" })
-    return [await table.getBy(field, "draft"), await table.find({ [field]: "paid" }).count()]
+    return [await table.by(field, "draft").keys(), await table.find({ [field]: "paid" }).count()]
   })
   await change()
-  expect(await finish()).toEqual([undefined, 1])
+  expect(await finish()).toEqual([[], 1])
 })
 
 describe.each([
@@ -284,7 +296,7 @@ describe.each([
   beforeEach(() => db.in(first).putMany(ids.map((id) => [id, { a: id }])))
   const expectIndexed = async (definition, positionOf) => {
     expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
-    expect(await shape()).not.toHaveProperty("suspended")
+    expect(await shape()).not.toHaveProperty("converting")
     expect(await db.checkIndexes(definition)).toMatchObject({ rows: 300, entries: 300, faults: 0 })
     expect(await db.in(definition).getBy("a", positionOf(7))).toEqual([[7], { a: positionOf(7) }])
   }
@@ -305,25 +317,28 @@ describe.each([
     await expectIndexed(newer, up)
     await watched(insert).downgrade(newer, { migrations: 0 })
     await expectIndexed(first, (id) => id)
-    expect(outcomes).toEqual(new Set(["taken"]))
+    expect(outcomes).toEqual(new Set(["other-shape", "taken"]))
   })
 
-  test("is indexed without down, and the suspended index is still enforced", async () => {
+  test("is indexed without down", async () => {
     const newer = rows({ unique: ["a"], migrations: [migration.up] })
-    const outcomes = new Set()
-    await watched(async ({ suspended }) => {
-      if (suspended)
-        outcomes.add(
-          await reasonOf(
-            world
-              .process()
-              .in(newer)
-              .insert(-1, { a: up(200) })
-          )
-        )
-    }).indexed(newer)
+    await db.indexed(newer)
     await expectIndexed(newer, up)
-    expect(outcomes).toEqual(new Set(["taken"]))
+  })
+
+  test("is indexed after release 0.13 has stored the migration", async () => {
+    const newer = rows({ unique: ["a"], migrations: [migration.up] })
+    await updateShape(world.store, "rows", () => ({ migrations: 1 }))
+    expect(
+      await reasonOf(
+        world
+          .process()
+          .in(newer)
+          .insert(-1, { a: up(299) })
+      )
+    ).toBe("other-shape")
+    await world.process().indexed(newer)
+    await expectIndexed(newer, up)
   })
 })
 
@@ -370,7 +385,7 @@ test("two unique fields swap their names, and an insert takes no entry of anothe
   await watched(async () => {
     for (const n of [0, 5]) outcomes.add(await reasonOf(world.process().in(newer).insert(9, { a: n, b: n })))
   }).upgrade(newer)
-  expect(outcomes).toEqual(new Set(["taken"]))
+  expect(outcomes).toEqual(new Set(["other-shape", "taken"]))
   expect(await db.checkIndexes(newer)).toMatchObject({ entries: 6, faults: 0 })
 })
 
@@ -383,267 +398,120 @@ test("an upgrade finishes an interrupted dropIndex, instead of refusing duplicat
   expect(await db.in(newer).by("a", "x").keys()).toEqual([[0], [1]])
 })
 
-describe("while an index is suspended", () => {
-  const reversal = mapping(
-    (a) => 299 - a,
-    (a) => 299 - a
-  )
-  beforeEach(() => db.in(first).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id }])))
+describe("a migration that may change a unique value", () => {
+  const plain = rows({ unique: ["a"], migrations: [fold.up] })
+  const killedAt = (isDue) => watched((now) => isDue(now) && Promise.reject(new Error("killed")))
+  const isSwitched = ({ upgradingFrom }) => upgradingFrom !== undefined
 
-  test("a transaction does not rely on a scan from before the last write that used the index", async () => {
-    const newer = rows({ unique: ["a"], migrations: [reversal.up] })
-    const finish = await begin(newer, (table) => table.insert(-2, { a: 300 }))
-    await db.in(first).put(-1, { a: -1 })
-    let outcome: string | undefined
-    await watched(async ({ adding }) => {
-      if (adding[0]?.state === "deletes") outcome ??= await reasonOf(finish())
+  test.each([
+    ["a function", plain],
+    ["up and down", folded],
+    ["a rename without down", rows({ unique: ["b"], migrations: [({ a }) => ({ b: a.toLowerCase() })] })]
+  ])("as %s is stored only by a conversion, and rows are readable throughout", async (_, newer) => {
+    const [field] = newer.unique
+    await db.in(first).put(1, { a: "X" })
+    const before = await shape()
+    const table = db.in(newer)
+    for (const call of [() => table.insert(2, { [field]: "y" }), () => table.delete(1)])
+      await expect(call()).rejects.toThrow("is unique, but migration 1 may change it")
+    expect(await reasonOf(db.checkReferences(newer))).toBe("other-shape")
+    await world.clock.pause(5_000)
+    expect(await shape()).toEqual(before)
+    const outcomes = new Set()
+    await watched(async ({ converting }) => {
+      const own = world.process()
+      expect(await own.in(newer).getBy(field, "x")).toEqual([[1], { [field]: "x" }])
+      if (converting === undefined) return
+      for (const one of [first, newer]) outcomes.add(await reasonOf(own.in(one).delete(1)))
     }).indexed(newer)
-    expect(outcome).toBe("taken")
+    expect(outcomes).toEqual(new Set(["other-shape"]))
+    expect(await reasonOf(table.insert(2, { [field]: "x" }))).toBe("taken")
+    // A later process needs no call, and changes nothing.
+    const after = await shape()
+    await world
+      .process()
+      .in(newer)
+      .insert(2, { [field]: "y" })
+    await world.process().indexed(newer)
+    expect(await shape()).toEqual(after)
   })
 
-  test("the backfill of another index leaves it to the interrupted downgrade", async () => {
-    const migrations = [{ ...reversal, keeps: ["c"] }]
-    const newer = rows({ unique: ["a"], migrations })
-    await db.upgrade(newer)
-    let steps = 0
-    const dieAfterFirstPage = async () => {
-      const { adding } = await shape()
-      if (adding[0]?.state === "deletes" && ++steps > 1) throw new Error("killed")
-    }
-    await expect(watched(() => {}, dieAfterFirstPage).downgrade(newer, { migrations: 0 })).rejects.toThrow("killed")
-    await db.indexed(rows({ unique: ["a"], index: ["c"], migrations }))
-    await db.downgrade(newer, { migrations: 0 })
-    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
+  test("is converted once if several processes start together", async () => {
+    await db.in(first).put(1, { a: "X" })
+    const starts = new Set()
+    const note = (now) => now.converting && !isSwitched(now) && starts.add(now.changes)
+    await Promise.all([1, 2, 3].map(() => watched(note).indexed(plain)))
+    expect(starts.size).toBe(1)
   })
 
-  test("a downgrade is killed, and an upgrade keeps the index that only the older program declares", async () => {
-    const newer = rows({ migrations: [reversal] })
-    await db.upgrade(newer)
-    // Store all rows in the new form, by way of values that no row has.
-    await db.in(newer).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: 1_000 + id }]))
-    await db.in(newer).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id }]))
-    let steps = 0
-    const dieAfterFirstPage = async () => {
-      if ((await shape()).adding[0]?.state === "deletes" && ++steps > 1) throw new Error("killed")
-    }
-    await expect(watched(() => {}, dieAfterFirstPage).downgrade(newer, { migrations: 0 })).rejects.toThrow("killed")
-    await db.upgrade(newer)
-    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
-    expect(await db.checkIndexes(newer)).toMatchObject({ entries: 300, faults: 0 })
+  test("reports a duplicate before any change, and goes on after the older definition has corrected it", async () => {
+    await db.in(first).putMany(["x", "X"].map((a, id) => [id, { a }]))
+    const before = await shape()
+    await expect(db.indexed(plain)).rejects.toThrow(/rows\[1\]: the row \[0\] has the same a.*with 0 migrations/)
+    expect(await shape()).toEqual(before)
+    await db.in(first).put(1, { a: "Y" })
+    await db.indexed(plain)
+    expect(await db.in(plain).getBy("a", "y")).toEqual([[1], { a: "y" }])
   })
 
-  test("a failed rebuild is reported, and the index stays in force until it is repeated", async () => {
-    const newer = rows({ unique: ["a"], migrations: [reversal.up] })
-    const plantDuplicate = async ({ adding }) => {
-      if (adding[0]?.state !== "deletes" || (await db.in(newer).get(-1))) return
-      await world.store.transaction(async (txn) => {
-        const row = await txn.get(rowKeyOf("rows", packKey([7])))
-        txn.put(rowKeyOf("rows", packKey([-1])), row)
-      })
-    }
-    expect(await reasonOf(watched(plantDuplicate).indexed(newer))).toBe("taken")
-    expect(await shape()).toMatchObject({ suspended: ["a"] })
-    expect(await reasonOf(world.process().in(newer).insert(-2, { a: 5 }))).toBe("taken")
-    await db.in(newer).delete(-1)
-    await db.indexed(newer)
-    expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
-  })
-})
-
-test("the background work of a write suspends no index", async () => {
-  await db.in(first).putMany([0, 1, 2].map((id) => [id, { a: id }]))
-  const newer = rows({ unique: ["a"], migrations: [({ a }) => ({ a: a + 1 })] })
-  const ended = Promise.withResolvers()
-  await world
-    .process({ onEvent: ({ type }) => ended.resolve(type) })
-    .in(newer)
-    .put(9, { a: 9 })
-  expect(await ended.promise).toBe("index-refused")
-  expect(await shape()).toMatchObject({ unique: ["a"], adding: [] })
-  await db.indexed(newer)
-  expect(await db.in(newer).getBy("a", 1)).toEqual([[0], { a: 1 }])
-})
-
-test("checkReferences suspends no index", async () => {
-  await db.in(first).putMany([0, 1, 2].map((id) => [id, { a: id }]))
-  const newer = rows({ unique: ["a"], migrations: [({ a }) => ({ a: a + 1 })] })
-  const suspended = []
-  const checking = watched((now) => suspended.push(...(now.suspended ?? []))).checkReferences(newer)
-  expect([await reasonOf(checking), suspended]).toEqual(["taken", []])
-  await db.indexed(newer)
-  expect(await db.checkReferences(newer)).toMatchObject({ missing: 0 })
-})
-
-describe("a unique field that a pending migration does not list", () => {
-  const fill = (count: number) =>
-    db.in(first).putMany(Array.from({ length: count }, (_, id) => [id, { a: id % 100 === 7 ? `V${id}` : `v${id}` }]))
-  const insert = (key, a, from = db) => reasonOf(from.in(folded).insert(key, { a }))
-
-  test.each([300, 1_200])(
-    "makes a write read no other row of %d, and no write conflict with another",
-    async (count) => {
-      await fill(count)
-      const others = []
-      const up = (row) => {
-        if (!row.a?.startsWith("new") && row.a !== undefined) others.push(row.a)
-        return fold.up(row)
-      }
-      const newer = rows({ unique: ["a"], migrations: [{ ...fold, up }] })
-      const write = (id) => db.transaction((tx) => tx.in(newer).insert(-id, { a: `new${id}` }), { attempts: 1 })
-      await Promise.all([1, 2, 3, 4].map(write))
-      expect(others).toHaveLength(count)
-      await Promise.all([5, 6, 7, 8].map(write))
-      expect(others).toHaveLength(count)
-    }
-  )
-
-  test("is scanned once although each call creates its definition anew", async () => {
-    await fill(300)
-    let others = 0
-    const up = (row) => {
-      if (row.a?.startsWith("v")) others++
-      return fold.up(row)
-    }
-    const table = () => db.in(rows({ unique: ["a"], migrations: [{ ...fold, up }] }))
-    await table().insert(-1, { a: "new" })
-    others = 0
-    await table().insert(-2, { a: "newer" })
-    expect(others).toBe(0)
-    expect(await reasonOf(table().insert(-3, { a: "v207" }))).toBe("taken")
-  })
-
-  test("is scanned again for a definition with another migration", async () => {
-    await fill(300)
-    const unchanged = mapping(String, String)
-    await db.in(rows({ unique: ["a"], migrations: [unchanged] })).insert(-1, { a: "x" })
-    expect(
-      await reasonOf(db.in(rows({ unique: ["a"], migrations: [unchanged, fold] })).insert(-2, { a: "v207" }))
-    ).toBe("taken")
-  })
-
-  test("makes two writes of a value conflict although their old forms differ", async () => {
-    const up = (row) => ({ ...row, a: row.a?.toLowerCase() })
-    const down = (row) => ({ ...row, a: row.isLoud ? row.a.toUpperCase() : row.a })
-    const newer = rows({ unique: ["a"], migrations: [{ up, down }] })
-    await fill(3)
-    const finish = await begin(newer, (table) => table.insert(-1, { a: "x", isLoud: true }))
-    await db.in(newer).insert(-2, { a: "x", isLoud: false })
-    expect(await reasonOf(finish())).toBe("taken")
-  })
-
-  test("is checked against an irregular row that the process has copied after its scan", async () => {
-    await fill(300)
-    await db.in(first).put(-1, { a: "ADA" })
-    await db.transaction(async (before) => {
-      await before.in(first).get(-1)
-      const other = world.process().in(folded)
-      await other.delete(-1)
-      await other.copyFrom(before.in(first))
-      expect(await reasonOf(other.insert(-2, { a: "ada" }))).toBe("taken")
-    })
-  })
-
-  test("is checked against an irregular row to which the process has given another value", async () => {
-    const unique = [["team", "a"]]
-    const up = (row) => ({ ...row, a: row.a.toLowerCase() })
-    const [older, newer] = [rows({ unique }), rows({ unique, migrations: [{ up, down: (row) => row }] })]
-    await db.in(older).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
-    await db.in(newer).patch(7, { team: 2 })
-    expect(await reasonOf(db.in(newer).insert(-1, { team: 2, a: "v7" }))).toBe("taken")
-    expect(await reasonOf(db.in(newer).insert(-1, { team: 1, a: "v7" }))).toBe("done")
-  })
-
-  test("is checked against an irregular row whose update has read all rows for another field", async () => {
-    const unique = [["team", "a"]]
-    const migrations = [{ up: (row) => ({ ...row, a: row.a.toLowerCase() }), down: (row) => row }]
-    const newer = db.in(rows({ unique: [...unique, "code"], migrations }))
-    await db.in(rows({ unique })).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
-    await newer.insert(-2, { team: 9, a: "x" })
-    await newer.patch(7, { team: 2, code: "c" })
-    expect(await reasonOf(newer.insert(-1, { team: 2, a: "v7" }))).toBe("taken")
-  })
-
-  test("is checked against an irregular row whose update was still open when another write began the scan", async () => {
-    const unique = [["team", "a"]]
-    const migrations = [{ up: (row) => ({ ...row, a: row.a.toLowerCase() }), down: (row) => row }]
-    const newer = rows({ unique: [...unique, "code"], migrations })
-    await db.in(rows({ unique })).putMany(Array.from({ length: 300 }, (_, id) => [id, { team: 1, a: `V${id}` }]))
-    const [patched, inserted] = [Promise.withResolvers(), Promise.withResolvers()]
-    const update = db.transaction(async (tx) => {
-      patched.resolve(await tx.in(newer).patch(7, { team: 2, code: "c" }))
-      await inserted.promise
-    })
-    await patched.promise
-    inserted.resolve(await db.in(newer).insert(-2, { team: 9, a: "x" }))
-    await update
-    expect(await reasonOf(db.in(newer).insert(-1, { team: 2, a: "v7" }))).toBe("taken")
-  })
-
-  test("is folded in a large collection", async () => {
-    await fill(300)
-    expect([await insert(-1, "v207"), await insert(-1, "v208")]).toEqual(["taken", "taken"])
-    await db.in(first).put(207, { a: "other" })
-    const both = await Promise.all([insert(-1, "v207"), insert(-2, "v207", world.process())])
-    expect(both.sort()).toEqual(["done", "taken"])
-  })
-
-  test("sees a later irregular value of the older program at once in a small collection", async () => {
-    await fill(200)
-    await insert(-1, "y")
-    await db.in(first).put(-2, { a: "X" })
-    expect(await insert(-3, "x")).toBe("taken")
-  })
-
-  test("sees it in a large collection after indexed, and upgrade refuses a duplicate from before", async () => {
-    await fill(300)
-    await insert(-1, "z")
-    await db.in(first).putMany(["X", "Y"].map((a) => [a.charCodeAt(0) + 1_000, { a }]))
-    expect(await insert(-2, "y")).toBe("done")
-    await db.indexed(folded)
-    expect(await insert(-3, "x")).toBe("taken")
-    expect(await reasonOf(db.upgrade(folded))).toBe("taken")
-  })
-
-  test("sees it in a large collection when an upgrade has locked the older program out", async () => {
-    await fill(300)
+  test("refuses a duplicate that the older program writes after the dry run, and that program goes on", async () => {
     const older = world.process().in(first)
-    let steps = 0
+    await older.put(1, { a: "x" })
+    const writeLate = ({ converting }) => converting && older.put(2, { a: "X" })
+    await expect(watched(writeLate).upgrade(folded)).rejects.toThrow("rows[2]: the row [1] has the same a")
+    await older.put(2, { a: "Y" })
+    await db.upgrade(folded)
+    expect(await db.in(folded).by("a", "y").keys()).toEqual([[2]])
+  })
+
+  test("lets no open transaction of the older program commit", async () => {
+    await db.in(first).put(1, { a: "x" })
+    const finish = await begin(first, (table) => table.insert(2, { a: "X" }))
     let outcome: string | undefined
-    const step = async ({ downgradingTo }) => {
-      if (downgradingTo === undefined) return
-      if (++steps > 1) outcome ??= await insert(-3, "x")
-      else await insert(-1, "y").then(() => older.put(-2, { a: "X" }))
-    }
-    await watched(step, async () => void (await reasonOf(older.delete(-9)))).upgrade(folded)
-    expect(outcome).toBe("taken")
+    await watched(async (now) => {
+      if (isSwitched(now)) outcome ??= await reasonOf(finish())
+    }).upgrade(folded)
+    expect(outcome).toBe("other-shape")
   })
 
-  test("is not looked up in an index that has the value by chance", async () => {
-    await db.in(first).putMany(Array.from({ length: 300 }, (_, id) => [id, { a: id, c: id }]))
-    const table = db.in(rows({ unique: ["d"], migrations: [{ ...rename("c", "d"), renames: {} }] }))
-    await table.insert(-1, { a: 500, d: 500 })
-    await table.insert(-2, { a: 501, d: 600 })
-    expect(await reasonOf(table.insert(-3, { a: 600, d: 600 }))).toBe("taken")
+  test("that was killed before the switch is undone by the older program", async () => {
+    await db.in(first).put(1, { a: "X" })
+    await expect(killedAt(() => true).indexed(plain)).rejects.toThrow("killed")
+    await expect(world.process().in(first).put(2, { a: "Y" })).rejects.toThrow("its rows are being converted")
+    await db.indexed(first)
+    await db.in(first).put(2, { a: "Y" })
+    expect(await db.in(first).getBy("a", "X")).toEqual([[1], { a: "X" }])
   })
 
-  test("is reported once, and so is a failure of the scan, which is then resumed", async () => {
-    await fill(300)
-    const events = []
-    let isBroken = false
-    const snapshot = () => {
-      const real = world.store.snapshot()
-      const scan = () => {
-        throw new Error("unreadable")
-      }
-      return isBroken ? { ...real, scan } : real
-    }
-    const own = world.process({ onEvent: (event) => events.push(event) }, { snapshot })
-    isBroken = true
-    expect([await insert(-1, "x", own), await insert(-2, "v8", own)]).toEqual(["done", "taken"])
-    isBroken = false
-    await world.clock.pause(11_000)
-    expect(await insert(-2, "v207", own)).toBe("taken")
-    expect(events.map(({ type }) => type)).toEqual(["index-unused", "failed"])
-    expect(events[0].message).toContain("name it in keeps or renames")
+  test("keeps the index that only the older program declares, after a killed downgrade", async () => {
+    const reversal = mapping(
+      (a) => 9 - a,
+      (a) => 9 - a
+    )
+    const newer = rows({ migrations: [reversal] })
+    await db.in(first).putMany(Array.from({ length: 10 }, (_, id) => [id, { a: id }]))
+    await db.upgrade(newer)
+    const isFilling = ({ adding }) => adding[0]?.state === "writes"
+    await expect(killedAt(isFilling).downgrade(newer, { migrations: 0 })).rejects.toThrow("killed")
+    await db.upgrade(newer)
+    expect(await shape()).toMatchObject({ unique: ["a"], adding: [], migrations: 1 })
+    expect(await db.checkIndexes(newer)).toMatchObject({ entries: 10, faults: 0 })
+  })
+
+  test("that release 0.13 has begun stops at bad rows, and admits only their corrections", async () => {
+    await db.in(first).putMany(["x", "X", 7, "Z"].map((a, id) => [id, { a }]))
+    await updateShape(world.store, "rows", () => ({ migrations: 1, upgradingFrom: 0 }))
+    expect(await reasonOf(world.process().indexed(folded))).toBe("invalid-value")
+    expect(await shape()).toMatchObject({ converting: "stopped" })
+    const table = world.process().in(folded)
+    expect(await reasonOf(table.insert(9, { a: "new" }))).toBe("other-shape")
+    expect(await reasonOf(table.put(3, { a: "new" }))).toBe("other-shape")
+    expect(await reasonOf(table.put(2, { a: "z" }))).toBe("taken")
+    await table.put(2, { a: "seven" })
+    expect(await reasonOf(db.indexed(folded))).toBe("taken")
+    await table.put(1, { a: "y" })
+    await db.indexed(folded)
+    expect((await table.list().values()).map(({ a }) => a)).toEqual(["x", "y", "seven", "z"])
+    expect(await db.checkIndexes(folded)).toMatchObject({ entries: 4, faults: 0 })
   })
 })

@@ -75,7 +75,7 @@ export class Traffic {
         await (below(4) === 0 ? this.audit(db, program) : writer.writeSomething())
       } catch (error) {
         const isLockedOut = error instanceof CollectionError && error.reason === "other-shape"
-        if (isLockedOut && program.older?.mayBeLockedOut() === true) this.run.count("lockedOut")
+        if (isLockedOut && program.mayBeLockedOut?.() === true) this.run.count("lockedOut")
         else this.tolerate(error)
       }
       await sleep(below(pauseMsMax))

@@ -30,7 +30,8 @@ export const indexes: Application = {
     })
     const bare = programWith([], [])
     const plain = programWith([], ["email", "team"])
-    const full = programWith(["email"], ["team", "tags[]"])
+    // A new address is refused while its unique index is dropped, or the rows have duplicates.
+    const full = { ...programWith(["email"], ["team", "tags[]"]), mayBeLockedOut: () => true }
     const traffic = new Traffic(run)
 
     /**
