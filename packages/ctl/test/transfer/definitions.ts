@@ -178,3 +178,5 @@ export const newStock = collection("stock", {
   ],
   onWrite: (value, stored) => ({ ...value, before: stored?.count })
 })
+
+export const uniqueUsers = collection("users", { key: [Number], value: unchecked(), unique: ["mail"] })

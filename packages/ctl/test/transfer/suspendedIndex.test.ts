@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { updateShape, withState } from "../../../database/src/collections/shapes/storedShape.ts"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
-import { openFiles } from "./files.ts"
+import { definition, openFiles } from "./files.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["mail"] })
 
@@ -34,4 +34,23 @@ test.each([
   await expect(to.db.in(users).insert([2], { mail: "ada" })).rejects.toMatchObject({ reason: "other-shape" })
   await to.db.indexed(users)
   expect(await to.db.checkIndexes(users)).toMatchObject({ entries: 1, faults: 0 })
+})
+
+test("an import with a definition fills a new unique index first, and refuses a dropped one", async () => {
+  await using files = await openFiles()
+  const plain = collection("users", { key: [Number], value: unchecked() })
+  await files.db.in(plain).put([1], { mail: "ada" })
+  const file = (await files.exported("users")).replace("[1]", "[2]")
+  const options = { definition: `${definition}#uniqueUsers` }
+  expect(await files.imported("users", file, options)).toMatch(/^0 stored.*has the same mail/)
+  await files.db.dropIndex(plain, "mail")
+  expect(await files.imported("users", file, options)).toMatch(/^0 stored.*dropped or not filled/)
+})
+
+test("an import starts no conversion", async () => {
+  await using files = await openFiles()
+  await files.db.in(users).put([1], { mail: "ada" })
+  const importing = files.imported("users", await files.exported("users"), { definition: `${definition}#indexedUsers` })
+  await expect(importing).rejects.toThrow("mail is unique, but migration 1 may change it")
+  await files.db.in(users).put([2], { mail: "bob" })
 })

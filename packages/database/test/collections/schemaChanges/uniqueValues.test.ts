@@ -1,5 +1,6 @@
 /** A migration admits no duplicate, hides no row from a search, and stops at no duplicate that does not exist. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { z } from "zod"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
@@ -514,4 +515,29 @@ describe("a migration that may change a unique value", () => {
     expect((await table.list().values()).map(({ a }) => a)).toEqual(["x", "y", "seven", "z"])
     expect(await db.checkIndexes(folded)).toMatchObject({ entries: 4, faults: 0 })
   })
+})
+
+test("the guide's recipe changes unique values through a new field, while both versions write", async () => {
+  const users = (shape, options) => collection("users", { key: [Number], value: z.object(shape), ...options })
+  const optional = z.string().optional()
+  const original = users({ email: z.string() }, { unique: ["email"] })
+  const onWrite = (row) => ({ ...row, login: row.email?.toLowerCase() ?? row.login })
+  const both = users({ email: optional, login: optional }, { unique: ["email", "login"], onWrite })
+  const last = users({ login: z.string() }, { unique: ["login"], migrations: [{ drop: ["email"] }] })
+  await db.in(original).putMany(["Ada", "ADA"].map((email, id) => [id, { email }]))
+  await db.indexed(both)
+  await db.in(both).put(2, { email: "Bob" })
+  await db.in(original).patch(2, { email: "Rob" })
+  const rewrite = () => db.in(both).list().update((row) => row, { batchSize: 128 })
+  expect(await reasonOf(rewrite())).toBe("taken")
+  await db.in(both).patch(1, { email: "Ada2" })
+  await rewrite()
+  await db.in(last).put(3, { login: "eve" })
+  expect(await reasonOf(db.in(both).put(4, { email: "EVE" }))).toBe("taken")
+  const states = new Set()
+  await watched(({ converting }) => states.add(converting)).upgrade(last)
+  expect(states).toEqual(new Set([undefined]))
+  expect(await db.dropIndex(last, "email")).toBe(true)
+  expect(await db.in(last).list().values()).toEqual(["ada", "ada2", "rob", "eve"].map((login) => ({ login })))
+  expect(await reasonOf(db.in(last).put(4, { login: "ada" }))).toBe("taken")
 })
