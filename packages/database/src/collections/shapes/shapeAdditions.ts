@@ -101,7 +101,7 @@ export const withDueRewrites = (shape: StoredShape, needs: ReadonlyArray<Need>):
     const known = shape.fresh.find((one) => one.field === field) ?? { field, migrations: 0, hasDefault: false }
     return known.migrations < due && indexIn(shape, field) !== undefined ? { ...known, due } : []
   })
-  return [...shape.fresh.filter(({ field }) => !marked.some((one) => one.field === field)), ...marked]
+  return [...new Map([...shape.fresh, ...marked].map((one) => [one.field, one])).values()]
 }
 
 export const withAdded = (

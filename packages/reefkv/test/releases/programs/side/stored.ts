@@ -1,5 +1,5 @@
 /** Reads all keys of a database as bytes, below the code that a comparison tests. */
-import { decodeRow, decodeValue } from "../../../../../format/src/index.ts"
+import { decodeRow, decodeValue, encodeValue } from "../../../../../format/src/index.ts"
 import { unpackAny } from "../../../../../format/src/key.ts"
 import { show } from "./show.ts"
 import { isRealTime } from "./way.ts"
@@ -19,6 +19,13 @@ const compared = (value) =>
     ? Object.fromEntries(Object.entries(value).filter(([field]) => !uncompared.includes(field)))
     : value
 
+/** Removes the marks by which tools see an unfinished backfill. 0.13 lacks them, and they stay if a migration fails. */
+const withoutDue = (bytes: Uint8Array): Uint8Array => {
+  const shape = decodeValue(bytes)
+  const fresh = shape.fresh?.map(({ due: _, ...one }) => one).filter((one) => one.migrations > 0 || one.hasDefault)
+  return fresh === undefined ? bytes : encodeValue({ ...shape, fresh })
+}
+
 /** The keys that programs write through `db.raw`, and index entries, which can hold a null. */
 const noTuple = /^(\w|%02(?!jobs)\w+%00%15%01)/
 
@@ -35,6 +42,7 @@ const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
   const parts = unpackAny(key, [])
   if (value === undefined) return `${show(parts)} = deleted`
   if (show(parts) === queueShape) return `${queueShape} = ${show(compared(decodeValue(value)))}`
+  if (/^\["\w+", 2\]$/.test(show(parts))) return `${show(parts)} = ${printable(withoutDue(value))}`
   if (!isRealTime && !withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   const { encoded, ...header } = decodeRow(value)
   return `${show(parts)} = ${show([header, compared(decodeValue(encoded))])}`
