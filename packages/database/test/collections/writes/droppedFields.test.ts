@@ -1,35 +1,38 @@
-/** A write that drops a stored unknown field sends the event `field-dropped`, unless the program has removed the field. */
-import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
+/** A write that would drop a stored unknown field is refused, unless the program has removed the field. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { type } from "arktype"
 import { Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
-import { collection, type Database, KvError, queue, unchecked } from "../../../../reefkv/src/index.ts"
+import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { droppedPathsMax } from "../../../src/collections/writes/droppedFieldEvents.ts"
-import { droppedWarningsMax, makeWarn } from "../../../src/events/events.ts"
 
 let world: VirtualStore
 let db: Database
-let events: Array<{ collection: string; field: string; message: string }>
-const onEvent = (event) => void (event.type === "field-dropped" && events.push(event))
 beforeEach(async () => {
   world = await virtualStore()
-  events = []
-  db = world.process({ onEvent })
+  db = world.process()
 })
 afterEach(() => world.close())
 
 const define = (value, options = {}, name = "rows") => collection(name, { key: [Number], value, ...options })
 const tableOf = (...args: Parameters<typeof define>) => db.in(define(...args))
 const raw = (name = "rows") => tableOf(unchecked(), {}, name)
-/** The paths that were reported since the last call. */
-const dropped = () => events.splice(0).map(({ field }) => field)
+/** Resolves with the path that the refusal of a write names, or with undefined if the write succeeds. */
+const refusedAt = (writing) =>
+  writing.then(
+    () => undefined,
+    (error) => {
+      expect(error).toMatchObject({ reason: "invalid-value", message: expect.stringMatching(/would (drop|lose)/) })
+      return error.field
+    }
+  )
 const droppedBy = async (schema, stored, change) => {
   await raw().put([1], stored)
-  await tableOf(schema).update([1], change)
-  return dropped()
+  const field = await refusedAt(tableOf(schema).update([1], change))
+  if (field !== undefined) expect(await raw().get(1)).toEqual(stored)
+  return field === undefined ? [] : [field]
 }
 
 const ofZod = (lib, object) => {
@@ -69,7 +72,7 @@ const order = { name: "n", plan: "paid", first: line("a"), lines: [line("b"), li
 const rebuilt = ({ count, sku }) => ({ sku, count: count + 1 })
 
 describe.each(libraries)("%s", (_, schema) => {
-  test("a replaced object or element is reported", async () => {
+  test("a replaced object or element is refused", async () => {
     const after = (fields) => droppedBy(schema, order, (row) => ({ ...row, ...fields(row) }))
     expect(await after((row) => ({ first: rebuilt(row.first) }))).toEqual(["first.gift"])
     expect(await after((row) => ({ lines: row.lines.map(rebuilt) }))).toEqual(["lines[].gift"])
@@ -78,7 +81,7 @@ describe.each(libraries)("%s", (_, schema) => {
     expect(await after(oneRemoved)).toEqual(["lines[].gift"])
   })
 
-  test("keeping, moving, adding and removing are not reported", async () => {
+  test("keeping, moving, adding and removing are not refused", async () => {
     for (const change of [
       (row) => ({ ...row, first: { ...row.first, count: 2 }, lines: row.lines.map((one) => ({ ...one, count: 2 })) }),
       (row) => ({ ...row, plan: undefined, first: { ...rebuilt(row.first), gift: undefined } }),
@@ -91,13 +94,10 @@ describe.each(libraries)("%s", (_, schema) => {
     }
   })
 
-  test("a row that moves to another collection is reported if it loses a field", async () => {
+  test("a row keeps its fields in another collection with the same schema", async () => {
     await raw().put([1], order)
     await tableOf(schema, {}, "trash").insert([1], await tableOf(schema).get(1))
-    const isKept = (await raw("trash").get(1)).plan !== undefined
-    expect(dropped().filter((field) => field === "plan" || field === "first.gift")).toEqual(
-      isKept ? [] : ["plan", "first.gift"]
-    )
+    expect(await raw("trash").get(1)).toEqual(order)
   })
 })
 
@@ -115,110 +115,106 @@ test.each(
     "update of a list": (table) => table.list().update((row) => ({ ...row, ...moved })),
     put: (table) => table.put([1], { name: "Ada", ...moved }),
     putMany: (table) => table.putMany([[[1], { name: "Ada", ...moved }]]),
-    load: (table) => table.load([[[1], { name: "Ada", ...moved }]], { overwrite: true }),
-    copyFrom: async (table) => {
-      await raw("other").put([1], { name: "Ada", ...moved })
-      await table.copyFrom(tableOf(user, {}, "other"), { overwrite: true })
-    }
+    load: (table) => table.load([[[1], { name: "Ada", ...moved }]], { overwrite: true })
   })
-)("%s reports a field of a row that it has read", async (_, write) => {
-  const variants = [{ onWrite: (value) => value }, { index: ["name"], groupCommit: true }, { unique: ["name"] }]
+)("%s is refused, names both ways out, and changes nothing", async (_, write) => {
+  const variants = [{}, { onWrite: (value) => value }, { index: ["name"], groupCommit: true }, { unique: ["name"] }]
   for (const [i, options] of variants.entries()) {
-    await tableOf(unchecked(), options, `rows${i}`).put([1], ada)
-    await write(tableOf(user, options, `rows${i}`))
-    expect(events).toMatchObject([{ collection: `rows${i}`, field: "address.country" }])
-    expect(JSON.stringify(events.splice(0))).not.toMatch(/DE|Bonn|Rome|Ada/)
+    const stored = tableOf(unchecked(), options, `rows${i}`)
+    await stored.put([1], ada)
+    const error = await write(tableOf(user, options, `rows${i}`)).catch((reason) => reason)
+    expect(error).toMatchObject({ reason: "invalid-value", collection: `rows${i}`, field: "address.country" })
+    expect(error.message).toMatch(/spread the stored object.*\{ drop: \["address.country"\] \}/)
+    expect(error.message).not.toMatch(/DE|Bonn|Rome|Ada/)
+    expect(await stored.get(1)).toEqual(ada)
+    const dropping = tableOf(user, { ...options, migrations: [{ drop: ["address.country"] }] }, `rows${i}`)
+    await write(dropping)
+    expect(await dropping.get(1)).toEqual({ name: "Ada", ...moved })
   }
 })
 
-test("a put that needs no stored row reads none, and fresh gives up the fields on purpose", async () => {
-  await raw().put([1], ada)
-  await tableOf(user).put([1], { name: "Ada", ...moved })
+test("fresh gives up the fields on purpose, and copyFrom replaces whole rows", async () => {
+  await raw("other").put([1], { name: "Ada", ...moved })
   for (const write of [
     (table) => table.put([1], { name: "Ada", ...moved }, { fresh: true }),
     (table) => table.putMany([[[1], ada]], { fresh: true }),
-    (table) => table.upsert([1], (row) => row, { fresh: true })
+    (table) => table.load([[[1], ada]], { fresh: true, overwrite: true }),
+    (table) => table.upsert([1], (row) => row, { fresh: true }),
+    (table) => table.copyFrom(tableOf(user, {}, "other"), { overwrite: true })
   ]) {
-    await raw().put([1], ada)
-    await write(tableOf(user, { index: ["name"], onWrite: (value) => value }))
-    expect((await raw().get(1)).address.country).toBeUndefined()
+    for (const options of [{}, { onWrite: (value) => value }]) {
+      await raw().put([1], { ...ada, plan: "paid" })
+      await write(tableOf(user, options))
+      expect(await raw().get(1)).toEqual({ name: "Ada", address: { city: expect.any(String) } })
+    }
   }
-  expect(dropped()).toEqual([])
 })
 
-test("a stale read is reported if it erases a field, and not if another program has removed the field", async () => {
+test("a spread of a stale read is refused if it would erase a newer value", async () => {
   const table = tableOf(user)
-  await raw().put([1], { ...ada, plan: "paid" })
+  await raw().put([1], ada)
   const read = await table.get(1)
   await raw().put([1], { ...ada, address: { city: "Bonn", country: "AT" } })
-  await table.put([1], { ...read, address: { ...read.address, city: "Rome" } })
-  expect(dropped()).toEqual(["address.country"])
-
-  const early = await table.get(1)
-  await raw().put([1], { ...ada, plan: "paid" })
-  await table.update([1], () => ({ ...early, address: { ...early.address } }))
-  expect(dropped()).toEqual(["address.country"])
+  expect(await refusedAt(table.put([1], { ...read, address: { ...read.address, city: "Rome" } }))).toBe(
+    "address.country"
+  )
 })
 
-test("surplus input is not reported for an equal field that the row keeps in another place", async () => {
+test("a put keeps the fields of an unchanged object, and takes none from surplus input", async () => {
   const table = tableOf(user.extend({ work: address.optional() }), { index: ["name"] })
   await raw().put([1], { ...ada, plan: "paid" })
-  await table.put([1], { ...ada, work: { city: "Rome", country: "DE" } })
-  expect([await raw().get(1), dropped()]).toEqual([{ ...ada, work: { city: "Rome" } }, ["plan"]])
+  await table.put([1], { name: "Ada", address: { city: "Bonn" }, work: { city: "Rome", country: "DE" } })
+  expect(await raw().get(1)).toEqual({ ...ada, plan: "paid", work: { city: "Rome" } })
 })
 
-test("the object of a read is reported in another collection, and a copy or surplus input is not", async () => {
+test("the object of a read is refused by a collection that would lose its field, and a copy or surplus input is not", async () => {
   const name = z.object({ id: z.number().optional(), name: z.string() })
   const trash = tableOf(name.extend({ at: z.number().optional() }), { keyFields: ["id"], generate: "serial" }, "trash")
-  const bin = tableOf(name, {}, "bin")
+  const bin = tableOf(name.extend({}), {}, "bin")
   await raw().put([1], { name: "Ada", plan: "paid" })
   const row = await tableOf(name).get(1)
   for (const write of [
     () => trash.create(row),
+    () => trash.createMany([row]),
     () => bin.put([1], row),
     () => bin.insertMany([[[2], row]]),
     () => bin.load([[[3], row]]),
     () => bin.upsert([4], () => row)
   ]) {
-    await write()
-    expect(events[0]?.message).toContain("copyFrom")
-    expect(dropped()).toEqual(["plan"])
+    await expect(write()).rejects.toMatchObject({ field: "plan", message: expect.stringContaining("copyFrom") })
   }
-  await trash.create({ ...row, at: 1 })
-  await bin.put([1], { name: "Tea", plan: "paid" })
-  await bin.insertMany([[[5], { name: "Tea", plan: "paid" }]])
-  await bin.update([5], (stored) => ({ ...stored, plan: "paid" }))
-  await db.in(queue("mails", { value: name })).send({ name: "Tea", plan: "paid" })
-  await trash.create({ name: "Eve", at: 1, plan: "free", admin: true })
-  await trash.create({ ...row, at: 1, plan: undefined })
-  await tableOf(name).put([3], row)
-  await tableOf(name, {}, "copy").copyFrom(tableOf(name))
-  await raw("wide").put([1], { name: "Bob", at: 2 })
-  await tableOf(name).put([4], await tableOf(name.extend({ at: z.number() }), {}, "wide").get(1))
-  expect(dropped()).toEqual([])
+  await bin.put([1], row, { fresh: true })
+  await bin.put([2], { ...row })
+  await bin.insertMany([[[3], { name: "Ada", plan: "paid" }]])
+  await bin.update([3], (stored) => ({ ...stored, plan: "paid" }))
+  await raw("wide").put([1], { name: "Ada", at: 2 })
+  await bin.put([4], await tableOf(name.extend({ at: z.number() }), {}, "wide").get(1))
+  expect(await raw("bin").list().values()).toEqual(Array(4).fill({ name: "Ada" }))
 })
 
-test("a nested object of a read is reported, also inside a copy or inside the object of another read", async () => {
-  await raw().putMany([
-    [[1], ada],
-    [[2], { name: "Bob", ...moved, plan: "free" }]
-  ])
-  const [first, second] = await tableOf(user).getMany([[1], [2]])
-  await tableOf(user, {}, "trash").insert([1], { ...first })
-  expect(dropped()).toEqual(["address.country"])
-  second.address = first.address
-  await tableOf(user, {}, "trash").insert([2], second)
-  expect(dropped()).toEqual(["plan", "address.country"])
+test("a nested object of a read keeps its fields under the same schema, and is refused by another", async () => {
+  await raw().put([1], ada)
+  const row = await tableOf(user).get(1)
+  await tableOf(user.extend({}), {}, "trash").insert([1], { ...row })
+  expect(await raw("trash").get(1)).toEqual(ada)
+  const other = tableOf(z.object({ address: address.extend({}) }), {}, "other")
+  expect(await refusedAt(other.insert([1], { ...row }))).toBe("address.country")
 })
 
-test("surplus input that equals a field which the row keeps in another place is not reported", async () => {
+test("surplus input that equals a field which the row keeps in another place is not refused", async () => {
   const stored = { name: "Ada", ...moved, active: true }
   const change = (row) => ({ ...row, address: { city: "Oslo", active: true } })
   expect(await droppedBy(user, stored, change)).toEqual([])
   expect((await raw().get(1)).active).toBe(true)
 })
 
-test("a path has no keys of records or maps, and tells sets and tuples as arrays", async () => {
+test("an element may be removed while another one with an equal field stays", async () => {
+  const all = [1, 2].map((id) => ({ id, gift: true }))
+  expect(await droppedBy(z.array(z.object({ id: z.number() })), all, () => [{ id: 2 }])).toEqual([])
+  expect(await raw().get(1)).toEqual([all[1]])
+})
+
+test("the path of a refusal has no keys of records or maps, and works in a drop", async () => {
   const holder = z.object({ address })
   const schema = z.object({
     record: z.record(z.string(), holder),
@@ -234,12 +230,13 @@ test("a path has no keys of records or maps, and tells sets and tuples as arrays
   })
   const entries = z.record(z.string(), address)
   expect(await droppedBy(entries, { ada: ada.address }, () => ({ ada: moved.address }))).toEqual([])
-  expect(await droppedBy(schema, rowOf(ada.address), () => rowOf(moved.address))).toEqual([
-    "record.*.address.country",
-    "map.*[].country",
-    "set[].country",
-    "pair[].country"
-  ])
+  const paths = ["record[].address.country", "map[][].country", "set[].country", "pair[].country"]
+  await raw().put([1], rowOf(ada.address))
+  for (const count of [0, 1, 2, 3, 4]) {
+    const migrations = paths.slice(0, count).map((path) => ({ drop: [path] }))
+    const writing = tableOf(schema, { migrations }).update([1], () => rowOf(moved.address))
+    expect(await refusedAt(writing)).toBe(paths[count])
+  }
 })
 
 test("another id or another member of a union removes the parent", async () => {
@@ -258,15 +255,15 @@ test("another id or another member of a union removes the parent", async () => {
   expect(await droppedBy(schema, stored, (row) => ({ ...row, pay: { by: "card", last: "2" } }))).toEqual(["pay.brand"])
 })
 
-test("a row that becomes another member of a union is reported, except for the fields of the old member", async () => {
+test("a row or an object may become another member of a union", async () => {
   const open = z.object({ state: z.literal("open"), due: z.number() })
   const schema = z.discriminatedUnion("state", [open, z.object({ state: z.literal("done") })])
   const stored = { state: "open", due: 1, priority: 2 }
   for (const change of [(row) => ({ ...row, state: "done" }), () => ({ state: "done" })]) {
-    expect(await droppedBy(schema, stored, change)).toEqual(["priority"])
+    expect(await droppedBy(schema, stored, change)).toEqual([])
   }
   const nested = (row) => ({ task: { ...row.task, state: "done" } })
-  expect(await droppedBy(z.object({ task: schema }), { task: stored }, nested)).toEqual(["task.priority"])
+  expect(await droppedBy(z.object({ task: schema }), { task: stored }, nested)).toEqual([])
 })
 
 test("an element that is rebuilt in another array is recognised by its id", async () => {
@@ -289,107 +286,52 @@ test("a computed field is not unknown, and an element that a transform filters o
   expect(await droppedBy(schema, stored, (row) => ({ ...row, isLive: false, ...moved }))).toEqual(["address.country"])
 })
 
-test("an onWrite that rebuilds the value is reported", async () => {
-  await raw().put([1], { ...ada, plan: "paid" })
-  await tableOf(user, { onWrite: ({ address, name }) => ({ name, address }) }).patch([1], { name: "Eve" })
-  expect(dropped()).toEqual(["plan"])
-  await raw().put([1], { ...ada, plan: "paid" })
-  await tableOf(user, { onWrite: (value) => ({ ...value, plan: undefined }) }).patch([1], { name: "Eve" })
-  expect(dropped()).toEqual([])
+test("the result of onWrite keeps the row's fields, and is refused if it lacks a nested one", async () => {
+  const patch = async (onWrite) => {
+    await raw().put([1], { ...ada, plan: "paid" })
+    return (await refusedAt(tableOf(user, { onWrite }).patch([1], { name: "Eve" }))) ?? raw().get(1)
+  }
+  expect(await patch(({ address, name }) => ({ name, address }))).toEqual({ ...ada, name: "Eve", plan: "paid" })
+  expect(await patch((value) => ({ ...value, plan: undefined }))).toEqual({ ...ada, name: "Eve" })
+  expect(await patch((value) => ({ ...value, ...moved }))).toBe("address.country")
 })
 
-test("a migration removes fields on purpose, and the others are reported in their newest form", async () => {
+test("onWrite may remove input that a loose schema passes on", async () => {
+  await raw().put([1], { name: "Ada", plan: "paid" })
+  const table = tableOf(type({ name: "string" }), { onWrite: ({ password: _, ...value }) => value })
+  await table.put([1], { name: "Eve", password: "secret" })
+  expect(await raw().get(1)).toEqual({ name: "Eve", plan: "paid" })
+})
+
+test("a migration removes fields on purpose, and the others are named in their newest form", async () => {
   const up = ({ address: home, old: _, ...rest }) => ({ ...rest, home })
   const definition = define(z.object({ name: z.string(), home: address }), {
     index: ["name"],
     migrations: [{ up, down: ({ home, ...rest }) => ({ ...rest, address: home }), keeps: ["name"] }]
   })
-  await raw().putMany([1, 2].map((id) => [[id], { ...ada, old: true }]))
-  await db.in(definition).put([1], { name: "Ada", home: moved.address })
-  expect(dropped()).toEqual(["home.country"])
+  await raw().put([1], { ...ada, old: true })
+  expect(await refusedAt(db.in(definition).put([1], { name: "Ada", home: moved.address }))).toBe("home.country")
   await db.upgrade(definition)
-  expect([dropped(), (await db.in(definition).get(2)).home.country]).toEqual([[], "DE"])
+  expect(await refusedAt(db.in(definition).put([1], { name: "Ada", home: moved.address }))).toBe("home.country")
+  expect(await db.in(definition).get(1)).toEqual({ name: "Ada", home: ada.address })
 })
 
-test("only the committed run of a transaction reports, once for each path", async () => {
+test("a refused call writes none of its rows, and its transaction goes on", async () => {
   const users = define(user)
-  await raw().putMany([1, 2].map((id) => [[id], ada]))
-  const failing = db.transaction(async (tx) => {
-    await tx.in(users).patch([1], moved)
-    throw new Error("roll back")
-  })
-  await expect(failing).rejects.toThrow("roll back")
-  let runs = 0
+  await raw().put([2], ada)
   await db.transaction(async (tx) => {
-    await tx.in(users).patch([1], runs++ === 0 ? moved : { name: "Eve" })
-    if (runs === 1) await world.process().in(define(unchecked())).put([1], ada)
-  })
-  expect([runs, dropped()]).toEqual([2, []])
-  await db.transaction(async (tx) => {
-    await tx.in(users).list().patch(moved)
-    expect(events).toEqual([])
-  })
-  expect(dropped()).toEqual(["address.country"])
-})
-
-test("a call that fails in a transaction that commits is not reported", async () => {
-  const users = define(user, { unique: ["name"] })
-  await tableOf(unchecked(), { unique: ["name"] }).put([1], ada)
-  await db.transaction(async (tx) => {
-    const twice = [1, 2].map((id) => [[id], { name: "Eve", ...moved }])
-    await expect(tx.in(users).putMany(twice)).rejects.toMatchObject({ reason: "taken" })
+    const both = [1, 2].map((id) => [[id], { name: "Eve", ...moved }])
+    expect(await refusedAt(tx.in(users).putMany(both))).toBe("address.country")
     await tx.in(users).put([3], { name: "Bob", ...moved })
   })
-  expect([dropped(), await raw().get(1)]).toEqual([[], ada])
+  expect(await raw().list().values()).toEqual([ada, { name: "Bob", ...moved }])
 })
 
-test("a commit with an unknown outcome is reported", async () => {
-  await raw().put([1], ada)
-  let isLost = false
-  const transaction = async (body, options) => {
-    const result = await world.store.transaction(body, options)
-    if (isLost) throw new KvError({ reason: "undetermined", message: "no answer" })
-    return result
-  }
-  const table = world.process({ onEvent }, { transaction }).in(define(user))
-  await table.patch([1], { name: "Eve" })
-  isLost = true
-  await expect(table.patch([1], moved)).rejects.toMatchObject({ reason: "undetermined" })
-  expect(dropped()).toEqual(["address.country"])
-})
-
-test("a follower of a group commit is reported", async () => {
-  await raw().put([1], ada)
-  const table = tableOf(user, { groupCommit: true })
-  await Promise.all([{ name: "Eve" }, { name: "Bob" }, moved].map((fields) => table.patch([1], fields)))
-  expect(dropped()).toEqual(["address.country"])
-})
-
-test("a message reports the fields that it is given and loses", async () => {
-  const mails = queue("mails", { value: user })
-  await raw().put([1], ada)
+test("a message is never refused, and gets the visible fields of a row", async () => {
+  await raw().put([1], { ...ada, plan: "paid" })
   const row = await tableOf(user).get(1)
-  await db.in(mails).send({ name: "Eve", address: { city: "Rome", country: "IT" } })
-  await db.in(mails).send(row, { id: "taken", fresh: true })
-  await db.in(mails).send(row, { id: "taken" })
-  expect(dropped()).toEqual([])
-  await db.in(mails).send(row)
-  await db.transaction((tx) => tx.in(mails).send({ ...row }, { id: "new" }))
-  await db.in(mails).repeat("daily", row, { cron: "0 0 * * *" })
-  expect(events).toMatchObject(Array(3).fill({ collection: "mails", field: "address.country" }))
-})
-
-test("the paths of a transaction and the printed ones are bounded, and each is printed once", async () => {
-  const many = Object.fromEntries(Array.from({ length: droppedPathsMax + 9 }, (_, i) => [`user${i}`, i]))
-  expect(
-    await droppedBy(user, { ...ada, address: { city: "Bonn", ...many } }, (row) => ({ ...row, ...moved }))
-  ).toHaveLength(droppedPathsMax)
-
-  using printing = spyOn(process, "emitWarning").mockImplementation(() => {})
-  const warn = makeWarn()
-  const drop = (field: string) => warn({ type: "field-dropped", collection: "rows", field, message: field })
-  for (const field of ["a", "b", "a"]) drop(field)
-  expect(printing.mock.calls).toEqual([["reefkv: rows: a"], ["reefkv: rows: b"]])
-  for (const field of Object.keys(many)) drop(field)
-  expect(printing).toHaveBeenCalledTimes(droppedWarningsMax + 1)
+  await db.in(queue("mails", { value: user })).send(row)
+  await db.in(queue("mails", { value: z.strictObject({ name: z.string(), address: address.extend({}) }) })).send(row)
+  const sent = await Array.fromAsync(db.in(queue("mails", { value: unchecked() })).waiting(), ({ value }) => value)
+  expect(sent).toEqual([ada, { name: "Ada", address: { city: "Bonn" } }])
 })

@@ -52,20 +52,20 @@ describe.each([
       await write()
       expect([String(write), looks]).toEqual([String(write), 0])
     }
-    expect(await raw().list().values()).toEqual(Array(6).fill({ title: "a" }))
+    expect(await raw().list().values()).toEqual([{ title: "a", plan: "paid" }, ...Array(5).fill({ title: "a" })])
   })
 
   test("a checked row does not retain a stripped value", () => {
     const writer = { definition: define(schema), encode: () => new Uint8Array(1) }
     const checked = (mode) => putValue(writer, { mode }, { title: "a", html: "<p>" }, { collection: "rows" })
-    expect(checked("insert")).toEqual({ output: { title: "a" }, encoded: new Uint8Array(1) })
-    expect(checked("put").origin.given).toEqual({ title: "a", html: expect.any(Symbol) })
+    for (const mode of ["insert", "put"])
+      expect(checked(mode)).toEqual({ output: { title: "a" }, encoded: new Uint8Array(1) })
   })
 
-  test("a put keeps the stored unknown fields that it names", async () => {
+  test("a put changes no stored unknown field, and removes one that is undefined", async () => {
     await raw().put([1], { title: "a", plan: { tier: 1 }, seats: 2, note: "n" })
     await db.in(define(schema)).put([1], { title: "b", plan: { tier: 9 }, note: undefined, other: 1 })
-    expect(await raw().get(1)).toEqual({ title: "b", plan: { tier: 1 } })
+    expect(await raw().get(1)).toEqual({ title: "b", plan: { tier: 1 }, seats: 2 })
   })
 })
 
@@ -75,7 +75,7 @@ test("a schema that uses or refuses undeclared fields gets their values", async 
   await db.in(define(passing)).put([1], { title: "b", plan: "paid", name: { first: "Ada" } })
   expect(await raw().get(1)).toEqual({ title: "b", plan: "paid", name: { first: "Ada" } })
 
-  const renaming = z.preprocess((row) => ({ title: row.name }), titled)
+  const renaming = z.preprocess((row) => ({ title: row.name ?? row.title }), titled)
   await db.in(define(renaming)).put([2], { name: "Ada" })
   expect(await raw().get(2)).toEqual({ title: "Ada" })
 

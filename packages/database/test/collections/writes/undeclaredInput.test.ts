@@ -7,7 +7,7 @@ import { z } from "zod"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { batchInputBytesMax } from "../../../src/collections/bulk/LoadBatch.ts"
-import { declaredNamesOf } from "../../../src/schemas/surplus.ts"
+import { declaredNamesOf } from "../../../src/schemas/declaredNames.ts"
 
 let world: VirtualStore
 let db: Database
@@ -75,7 +75,7 @@ describe.each([
     await db.in(define(unchecked())).put([1], { email: "a@example.org", nick: "a" })
     await db.in(define(schema)).put([1], { email: "b@example.org", repeated: "b@example.org" })
     expect(new Set(seen)).toEqual(new Set(["b@example.org"]))
-    expect(await db.in(define(unchecked())).get(1)).toEqual({ email: "b@example.org" })
+    expect(await db.in(define(unchecked())).get(1)).toEqual({ email: "b@example.org", nick: "a" })
   })
 
   test("ends a batch of load at the bound of retained input", async () => {

@@ -1,0 +1,126 @@
+/** Reads omit the top-level fields that the schema does not declare, and writes keep them. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { type } from "arktype"
+import { Schema as S } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { collection, type Database, open, queue, unchecked } from "../../../reefkv/src/index.ts"
+
+let db: Database
+beforeEach(async () => {
+  db = await open()
+})
+afterEach(() => db.close())
+
+const define = (value, options = {}) => collection("users", { key: [Number], value, ...options })
+const raw = (options = {}) => db.in(define(unchecked(), options))
+const user = z.object({ name: z.string() })
+const ada = { name: "Ada" }
+const stored = { ...ada, token: "secret" }
+
+describe.each(
+  Object.entries({
+    zod: user,
+    "strict zod": user.strict(),
+    "an asynchronous transform": user.transform(async (row) => row),
+    "a union": z.union([user, z.object({ id: z.number() })]),
+    valibot: v.object({ name: v.string() }),
+    "deleting arktype": type({ "+": "delete", name: "string" }),
+    Effect: S.toStandardSchemaV1(S.Struct({ name: S.String })),
+    "another library": { "~standard": { ...user["~standard"], vendor: "other" } }
+  })
+)("%s", (_, schema) => {
+  test("no read and no callback of a write gets the field", async () => {
+    const options = { unique: ["name"] }
+    const definition = define(schema, options)
+    const users = db.in(definition)
+    await raw(options).put(1, stored)
+    const seen = []
+    const noted = (row) => seen.push(row) && row
+    seen.push(
+      await users.get(1),
+      await users.getBy("name", "Ada"),
+      ...(await users.getMany([[1]])),
+      ...(await users.list({ where: noted }).values()),
+      ...(await users.by("name", "Ada").values()),
+      ...(await users.find({ name: "Ada" }).values()),
+      await users.update(1, noted),
+      await users.upsert(1, noted),
+      await users.patch(1, ada),
+      await db.transaction((tx) => tx.in(definition).get(1)),
+      ...(await users.list().join(users, () => 1))[0].slice(1)
+    )
+    await users.list().update(noted)
+    expect(seen).toStrictEqual(Array(16).fill(ada))
+    expect(await raw(options).get(1)).toEqual(stored)
+  })
+
+  test("a put of a new object keeps the field, unless it is fresh or sets the field to undefined", async () => {
+    const users = db.in(define(schema))
+    const after = async (write) => {
+      await raw().put(1, stored)
+      await write({ name: "Eve" })
+      return (await raw().get(1)).token
+    }
+    expect(await after((eve) => users.put(1, eve))).toBe("secret")
+    expect(await after((eve) => users.putMany([[1, eve]]))).toBe("secret")
+    expect(await after((eve) => users.load([[1, eve]], { overwrite: true }))).toBe("secret")
+    expect(await after((eve) => users.put(1, eve, { fresh: true }))).toBeUndefined()
+    expect(await after((eve) => users.put(1, { ...eve, token: undefined }))).toBeUndefined()
+    expect(await after((eve) => users.delete(1).then(() => users.put(1, eve)))).toBeUndefined()
+  })
+})
+
+test("watches and live queries omit the field", async () => {
+  const users = define(user)
+  await raw().put(1, stored)
+  for await (const rows of db.live((snapshot) => snapshot.in(users).list().values())) {
+    expect(rows).toEqual([ada])
+    break
+  }
+  const changes = db.in(users).watch()
+  const next = changes[Symbol.asyncIterator]().next()
+  await changes.ready
+  await raw().put(2, stored)
+  expect((await next).value.value).toEqual(ada)
+})
+
+test("a computed field is returned, also by createMany with an asynchronous schema", async () => {
+  const value = user.extend({ id: z.number() }).transform(async (row) => ({ ...row, size: row.name.length }))
+  const users = db.in(define(value, { keyFields: ["id"] }))
+  const row = { ...ada, id: 1, size: 3 }
+  expect(await users.createMany([{ ...ada, id: 1 }])).toEqual([row])
+  await raw().put(1, { ...row, token: "secret" })
+  expect(await users.get(1)).toEqual(row)
+})
+
+test("loose objects, nested objects and messages hide only what a drop names", async () => {
+  await raw().put(1, { ...stored, address: { fax: "1" } })
+  for (const schema of [user.loose(), type({ name: "string" }), unchecked()])
+    expect((await db.in(define(schema)).get(1)).token).toBe("secret")
+  const nested = user.extend({ address: z.object({}) })
+  expect(await db.in(define(nested)).get(1)).toEqual({ ...ada, address: { fax: "1" } })
+  const dropping = define(nested, { migrations: [{ drop: ["address.fax"] }] })
+  expect(await db.in(dropping).get(1)).toEqual({ ...ada, address: {} })
+
+  await db.in(queue("jobs", { value: unchecked() })).send(stored)
+  const waiting = (options) =>
+    Array.fromAsync(db.in(queue("jobs", { value: user, ...options })).waiting(), ({ value }) => value)
+  expect([await waiting({}), await waiting({ migrations: [{ drop: ["token"] }] })]).toEqual([[stored], [ada]])
+})
+
+test("a put keeps the field that a newer program has stored since the read", async () => {
+  const users = db.in(define(user))
+  await raw().put(1, stored)
+  const row = await users.get(1)
+  await raw().put(1, { ...stored, token: "newer", plan: "paid" })
+  await users.put(1, { ...row })
+  expect(await raw().get(1)).toEqual({ ...stored, token: "newer", plan: "paid" })
+})
+
+test("a row that is nested in another value does not reveal its field there", async () => {
+  await raw().put(1, stored)
+  const teams = db.in(collection("teams", { key: [Number], value: z.object({ members: z.array(user) }) }))
+  await teams.put(1, { members: [{ name: "Bob", role: "surplus" }, await db.in(define(user)).get(1)] })
+  expect(await teams.get(1)).toEqual({ members: [{ name: "Bob" }, ada] })
+})
