@@ -48,7 +48,7 @@ describe.each(
       await users.upsert(1, noted),
       await users.patch(1, ada),
       await db.transaction((tx) => tx.in(definition).get(1)),
-      ...(await users.list().join(users, () => 1))[0].slice(1)
+      (await users.join([{ id: 1 }], { on: "id", as: "user" }))[0].user
     )
     await users.list().update(noted)
     expect(seen).toStrictEqual(Array(16).fill(ada))

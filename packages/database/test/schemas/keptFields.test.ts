@@ -201,6 +201,18 @@ describe.each(libraries)("%s", (library, schemaOf) => {
   })
 })
 
+test.each(["serial", "uuidv7"])("create stores the whole row under a new %s id", async (generate) => {
+  const [key, id] = generate === "serial" ? [[Number], 9] : [[String], "a"]
+  const tableOf = (value) => db.in(collection("users", { key, value, keyFields: ["id"], generate }))
+  const users = tableOf(ofZod(z.object).extend({ id: z.number().or(z.string()).optional() }))
+  await tableOf(unchecked()).put(id, { ...ada, id })
+  const row = await users.get(id)
+  delete row.id
+  await users.create(row)
+  await users.createMany([row])
+  expect(await tableOf(unchecked()).list().values()).toMatchObject([ada, ada, ada])
+})
+
 test("a newer definition of the collection stores the fields of a row that the older one has read", async () => {
   const newer = db.in(define(ofZod(z.object).extend({ plan: z.string().default("free") })))
   await newer.put(1, ada)

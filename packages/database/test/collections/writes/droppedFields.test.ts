@@ -163,7 +163,8 @@ test("a spread of a stale read is refused if it would erase a newer value", asyn
 test("a put keeps the fields of an unchanged object, and takes none from surplus input", async () => {
   const table = tableOf(user.extend({ work: address.optional() }), { index: ["name"] })
   await raw().put([1], { ...ada, plan: "paid" })
-  await table.put([1], { name: "Ada", address: { city: "Bonn" }, work: { city: "Rome", country: "DE" } })
+  await table.put([1], { name: "Ada", address: { city: "Bonn" } })
+  await table.put([1], { ...ada, work: { city: "Rome", country: "DE" } })
   expect(await raw().get(1)).toEqual({ ...ada, plan: "paid", work: { city: "Rome" } })
 })
 

@@ -54,7 +54,6 @@ describe.each([
       S.Union([S.Struct({}).check(S.makeFilter((input) => !looks(input))), S.Struct({ email: S.String })])
     )
   ],
-  ["a check before a pipe", z.custom(looks).pipe(z.object({ email: z.string() }))],
   [
     "a wrapped catch",
     z
@@ -85,6 +84,12 @@ describe.each([
     await db.in(define(schema)).load(rows, { overwrite: true, onProgress: (count) => void counts.push(count) })
     expect(counts).toEqual([2, 4])
   })
+})
+
+test("a check before a pipe sees the real value", async () => {
+  const schema = z.custom(looks).pipe(z.object({ email: z.string() }))
+  await db.in(define(schema)).put([1], { email: "b@example.org", repeated: "b@example.org" })
+  expect(new Set(seen)).toEqual(new Set(["b@example.org"]))
 })
 
 test.each([
