@@ -39,7 +39,7 @@ describe.each(
     const noted = (row) => seen.push(row) && row
     seen.push(
       await users.get(1),
-      await users.getBy("name", "Ada"),
+      (await users.getBy("name", "Ada"))[1],
       ...(await users.getMany([[1]])),
       ...(await users.list({ where: noted }).values()),
       ...(await users.by("name", "Ada").values()),
@@ -51,7 +51,7 @@ describe.each(
       (await users.join([{ id: 1 }], { on: "id", as: "user" }))[0].user
     )
     await users.list().update(noted)
-    expect(seen).toStrictEqual(Array(16).fill(ada))
+    expect(seen).toStrictEqual(Array(15).fill(ada))
     expect(await raw(options).get(1)).toEqual(stored)
   })
 

@@ -27,7 +27,7 @@ const change = (draw: Draw): [text: string, (item: Item) => Item] => {
   const changes: Record<string, (item: Item) => Item> = {
     reprice: (item) => ({ ...item, price: item.price + by, note: `note ${item.price % 20}` }),
     retag: (item) => ({ ...item, tags: [...item.tags.slice(1), tag] }),
-    replaceMember: (item) => ({ ...item, members: [...item.members.slice(1), { teamId, name }] }),
+    replaceMember: (item) => ({ ...item, members: [...item.members.slice(1), { teamId, name, admin: undefined }] }),
     moveMembers: (item) => ({
       ...item,
       members: item.members.map((one) => ({ ...one, teamId: -one.teamId })).reverse()

@@ -92,8 +92,8 @@ export class Draw {
   /** `clashes` is the chance of an address that other rows use too. */
   item(version: Version, id: number, clashes: number): Item {
     const { rng } = this
-    // The older version must not store these values.
-    const newField = <A>(value: A) => (version === "older" ? ("junk" as A) : value)
+    // The older version must not store its junk. It unsets `admin`, or else it could not replace a stored member.
+    const newField = <A>(value: A, ofOlder?: string) => (version === "older" ? (ofOlder as A) : value)
     return {
       price: rng.below(1_000),
       ...(rng.chance(0.7) && { email: rng.chance(clashes) ? `shared ${rng.below(3)}` : `own ${id}` }),
@@ -104,7 +104,7 @@ export class Draw {
         name: this.name(),
         admin: newField(rng.chance(0.7))
       })),
-      ...(rng.chance(0.7) && { state: newField(rng.pick(states)) })
+      ...(rng.chance(0.7) && { state: newField(rng.pick(states), "junk") })
     }
   }
   team(): number {

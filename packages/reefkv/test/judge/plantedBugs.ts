@@ -30,18 +30,18 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     to: "return"
   },
   {
-    name: "a new element inherits from a similar one",
+    name: "a spread element does not keep its unknown fields",
     rows: 12,
-    in: "paired",
-    from: "[printOf(one, element)]",
-    to: "partsOf(one)"
+    in: "splitFields",
+    from: "(isSame || isSpread(name))",
+    to: "isSame"
   },
   {
-    name: "a put of a spread row strips unknown fields",
+    name: "a put strips hidden fields",
     rows: 12,
-    in: "putValue",
-    from: "inputFor(schema, value)",
-    to: "undefined"
+    in: "mayLackFields",
+    from: "!isOpen(outline) &&",
+    to: "false &&"
   },
   {
     name: "an index misses the rows of an older program",

@@ -125,8 +125,8 @@ export const sqliteSide = (): Side & Disposable => {
     const write = (rows: Array<Row>, replaces: boolean, { ttl }: Ttl = {}) =>
       atomically(() => {
         for (const [[id], given] of rows) {
-          // The older version keeps the stored value of the unknown field that it names.
-          const item = version === "older" && given.state ? { ...given, state: get(id)?.state, [wasRead]: true } : given
+          // The older version keeps the stored value of the field that it does not know.
+          const item = version === "older" ? { ...given, state: get(id)?.state, [wasRead]: true } : given
           if (replaces) remove(id)
           insert(id, item, ttl === undefined ? null : hours + Number.parseInt(ttl, 10))
         }

@@ -6,8 +6,6 @@ export const isPlanned = ({ collection, error, field, message, queue, type }) =>
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
-  // A put of version 1 replaces the whole row, as in the model, and with it the fields that version 2 has added.
-  if (type === "field-dropped") return collection === "members" && ["plan", "address", "tags"].includes(field)
   // A new version can search before its first write has added the index.
   if (type === "index-unused" && message.includes("until a write")) return true
   // Version 3 has no index on `town` until the upgrade, and the older ones have none on `city` after `dropIndex`.

@@ -87,8 +87,8 @@ export const inRows: MutantsByName = {
     what: "an update by the older program erases the field that only the newer one knows",
     workload: "migrations",
     in: "rewritten",
-    from: "parts.restore(output)",
-    to: "output"
+    from: "writtenOver(source, atKey, revealed(schema, value), details)",
+    to: "writtenOver(source, undefined, { ...value }, details)"
   },
   "upgrade-keeps-old-entries": {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",

@@ -14,7 +14,7 @@ export interface PutOptions {
    * The time until the row expires, such as `"30s"`, `"5m"`, `"1.5h"` or `"7d"`. By default the row does not expire.
    */
   readonly ttl?: Duration
-  /** Treats all of the value as new input: the schema also strips and transforms the parts that equal the stored row. */
+  /** Replaces the whole row, without keeping the stored fields that the schema does not declare. */
   readonly fresh?: boolean
 }
 
@@ -226,7 +226,10 @@ export interface Table<
     field: F,
     options?: ListByOptions<Key, Output, Field, F> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>
-  /** Creates the row, or replaces its value and its expiry time. */
+  /**
+   * Creates the row, or replaces its value and its expiry time. Stored fields that the schema does not declare are kept,
+   * unless you pass `fresh`.
+   */
   put(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>
   /** Works like `put`, but rejects with `exists` if a row with this key exists. */
   insert(key: GivenKey<Key>, value: Given<Input>, options?: PutOptions): Promise<void>

@@ -13,11 +13,17 @@ export const transferIn = async ({ accounts, mails, receipts }, tx, { amount, fr
   if (mail !== undefined) await tx.in(mails).send({ stamp, failures: mail.failures })
 }
 
+/** In the model, a put replaces the whole row, also the fields that a later version has added. */
+const whole = { fresh: true }
+
 export const writeCalls = {
-  put: ({ db, fromModel, members }, { id, member }) => db.in(members).put([id], fromModel(member)),
+  put: ({ db, fromModel, members }, { id, member }) => db.in(members).put([id], fromModel(member), whole),
   insert: ({ db, fromModel, members }, { id, member }) => db.in(members).insert([id], fromModel(member)),
   putMany: ({ db, fromModel, members }, { rows }) =>
-    db.in(members).putMany(rows.map(([id, member]) => [[id], fromModel(member)])),
+    db.in(members).putMany(
+      rows.map(([id, member]) => [[id], fromModel(member)]),
+      whole
+    ),
   update: async ({ db, fromModel, members }, { change, id }) =>
     (await db.in(members).update([id], (member) => ({ ...member, ...fromModel(change) }))) !== undefined,
   delete: ({ db, members }, { id }) => db.in(members).delete(id),

@@ -15,7 +15,7 @@ const sendOptions = (p: Program) => {
   if (p.mistake(0.05))
     return p.rng.pick([{ priority: 101 }, { delay: 5 }, { id: "" }, { keepId: "1h" }, { dely: "1s" }])
   return {
-    ...p.some({ group: groupOf(p), priority: p.rng.pick([-1, 5]), fresh: true }),
+    ...p.some({ group: groupOf(p), priority: p.rng.pick([-1, 5]) }),
     ...p.rng.pick([
       {},
       {},
