@@ -2,7 +2,7 @@
 import { collectedAt } from "./ApplicationProcess.ts"
 import { plannedFailure } from "./app/jobCalls.ts"
 
-export const isPlanned = ({ collection, error, field, message, queue, type }) => {
+export const isPlanned = ({ error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
