@@ -30,6 +30,13 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     to: "return"
   },
   {
+    name: "a new element inherits from a similar one",
+    rows: 12,
+    in: "paired",
+    from: "[printOf(one, element)]",
+    to: "partsOf(one)"
+  },
+  {
     name: "a spread element does not keep its unknown fields",
     rows: 12,
     in: "splitFields",

@@ -194,15 +194,19 @@ test("patch works as the callback of map", async () => {
 test("a list's update commits in one run although its rows expire meanwhile, and they stay expired", async () => {
   const slow = collection("slow", { key: [Number], value: { "~standard": { version: 1, vendor: "test", validate } } })
   let runs = 0
+  const counted = (row) => {
+    if (row.id === 99) runs += 1
+    return raise(row)
+  }
   async function validate(value) {
-    if (value.id === 99 && value.n === 1 && ++runs) await world.clock.pause(150)
+    if (value.id === 99 && value.n === 1) await world.clock.pause(150)
     return { value }
   }
   // The first cleanup must be over, because its deletes would conflict with the update.
   await db.in(slow).get(0)
   await world.clock.pause(1_000)
   for (let id = 0; id < 100; id++) await db.in(slow).put(id, { id, n: 0 }, { ttl: `${100 * (id + 1)}ms` })
-  expect([await db.in(slow).list().update(raise), runs]).toEqual([100, 1])
+  expect([await db.in(slow).list().update(counted), runs]).toEqual([100, 1])
   expect([await db.in(slow).get(0), await db.in(slow).get(99)]).toEqual([undefined, { id: 99, n: 1 }])
 })
 
