@@ -3,6 +3,7 @@
  * fails if that no longer shows the difference. Empty the list when `previousRelease` changes.
  */
 import type { Difference } from "./differences.ts"
+import { hidesFields, keepsFields, refusesLoss } from "./undeclaredFields.ts"
 
 export interface Accepted {
   /** A part of the changelog's line that announces the difference. */
@@ -18,6 +19,12 @@ export const accepted: ReadonlyArray<Accepted> = [
     covers: ({ at, previous, today }) =>
       at === "ByteStore#transaction" && today === previous.replace(/^\["snapshot",/, '["serializable",')
   },
+  {
+    change: "reads omit a row's top-level fields",
+    example: "rows/zod/0",
+    covers: (difference) => hidesFields(difference) || keepsFields(difference)
+  },
+  { change: "The event `field-dropped` is gone", example: "rows/zod/0", covers: refusesLoss },
   {
     change: "The event `task-not-awaited` is gone",
     example: "rows/zod/0",

@@ -235,7 +235,6 @@ export const rows = async (p: Program, library: Library): Promise<void> => {
   if (defined === undefined) return
   const { newer, subject, users } = defined
   if (isRealTime) await p.step("indexed", () => p.db.indexed(users))
-  await overUnknownFields(p, model, defined)
   const refill = async () => {
     for (let id = 0; id < idCount; id++) await p.db.in(users).put(id, model.input(id)).catch(ignoreError)
   }
@@ -261,7 +260,10 @@ export const rows = async (p: Program, library: Library): Promise<void> => {
   ])
   for (const [at, [name, body]] of steps.entries()) {
     if (at % 12 === 0) await p.step("fill", refill)
-    if (at % 6 === 0 && p.number > 0) await p.step("a newer version adds fields", writeAsNewer)
+    // A comparison ends when the stored rows differ, as they can after a write over unknown fields. So those come late.
+    if (at % 6 === 0 && p.number > 0 && at >= steps.length / 2)
+      await p.step("a newer version adds fields", writeAsNewer)
     await p.step(name, body)
   }
+  await overUnknownFields(p, model, defined)
 }
