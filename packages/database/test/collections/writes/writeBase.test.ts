@@ -34,7 +34,7 @@ test("each kind of put has the stored row as its base, without a read and in any
   await expect(table.put([2], given)).rejects.toThrow("plan")
 })
 
-test("only the very object of a read carries its base, and no hidden field into another collection", async () => {
+test("only the very object of a read carries its hidden fields, and not into a nested object", async () => {
   await raw().put([1], tea)
   const [table, other] = [tableOf(item), tableOf(item, {}, "other")]
   const carts = tableOf(z.object({ lines: z.array(item) }), {}, "carts")
@@ -45,8 +45,8 @@ test("only the very object of a read carries its base, and no hidden field into 
     other.put([1], row),
     carts.put([1], { lines: [row] })
   ])
-  expect(await table.getMany([[2], [3]])).toEqual([tea, { name: "tea", price: 50_000 }])
   const known = { name: "tea", price: 500 }
+  expect(await raw().getMany([[2], [3]])).toEqual([tea, known])
   expect([await other.get(1), await carts.get(1)]).toEqual([known, { lines: [known] }])
 })
 
@@ -75,15 +75,22 @@ test.each([
   ["equal", () => ({ city: "Oslo", id: 1 }), "1"],
   ["of the same id", () => ({ id: 1, city: "Bergen" }), "1"],
   ["of another id", () => ({ id: 2, city: "Oslo" }), undefined],
-  ["new", () => ({ city: "Bergen" }), undefined],
-  ["new and names the field", () => ({ city: "Bergen", fax: "2" }), undefined]
+  ["new", () => ({ city: "Bergen" }), "refused"],
+  ["new and names the field", () => ({ city: "Bergen", fax: "2" }), "refused"]
 ])("the unknown field of an object or an element that is %s", async (_, change, fax) => {
   const address = z.object({ id: z.number().optional(), city: z.string() })
   const stored = { id: 1, city: "Oslo", fax: "1" }
   await raw().put([1], { one: stored, all: [stored] })
   const table = tableOf(z.object({ one: address, all: z.array(address) }))
-  const { all, one } = await table.update([1], (row) => ({ one: change(row.one), all: row.all.map(change) }))
-  expect([one.fax, all[0].fax]).toEqual([fax, fax])
+  for (const [field, changed] of [
+    ["one.fax", (row) => ({ ...row, one: change(row.one) })],
+    ["all[].fax", (row) => ({ ...row, all: row.all.map(change) })]
+  ]) {
+    if (fax === "refused") await expect(table.update([1], changed)).rejects.toMatchObject({ field })
+    else await table.update([1], changed)
+  }
+  const { all, one } = await table.get(1)
+  expect([one.fax, all[0].fax]).toEqual(Array(2).fill(fax === "refused" ? "1" : fax))
 })
 
 test("a new object gets no unknown field from its place, or from another object", async () => {
@@ -93,10 +100,11 @@ test("a new object gets no unknown field from its place, or from another object"
     { email: "eve", rights: {} }
   ]
   await raw().put([1], { owner: ada, all: [ada] })
-  const change = ({ all }) => ({ owner: eve, all: [...all, { ...eve, paid: true }] })
+  // The stored owner stays in the row, or else the write would be refused for the loss of its fields.
+  const change = ({ all, owner }) => ({ owner: eve, all: [...all, owner, { ...eve, paid: true }] })
   expect(await tableOf(z.object({ owner: user, all: z.array(user) })).update([1], change)).toEqual({
     owner: eve,
-    all: [ada, eve]
+    all: [ada, ada, eve]
   })
 })
 
@@ -120,7 +128,8 @@ test("an update keeps the unknown fields that it leaves out of the row and of en
   const rest = { plan: "paid", node: { next: { depth: 1 } } }
   await raw().put([1], { ...rowOf(before, before), ...rest })
   const changed = await tableOf(schema).update([1], () => ({ ...rowOf({ n: 2 }, after), node: { next: {} } }))
-  expect(changed).toEqual({ ...rowOf(after, after), ...rest })
+  expect(changed).toEqual({ ...rowOf(after, after), node: rest.node })
+  expect(await raw().get(1)).toEqual({ ...rowOf(after, after), ...rest })
 })
 
 test("a spread element keeps its values in another array", async () => {
