@@ -66,17 +66,15 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
     const same = idOf(value) === undefined ? undefined : byOwnId.get(idOf(value))
     return same?.find(([one, other]) => variantsOf(other, one).some((variant) => fields.includes(variant.fields)))?.[0]
   }
-  const checkReplaced = (own: Outline, value: Fields, before: unknown, path: Path): void => {
+  const needed: Array<{ readonly leaf: Leaf; readonly path: Path; readonly isGiven: boolean }> = []
+  const noteReplaced = (own: Outline, value: Fields, before: unknown, path: Path): void => {
     for (const name of undeclaredOf(own, before)) {
       const [leaf, part] = [leafOf(name, partAt(before, name)), partAt(value, name)]
       const isDeleted = part === undefined && partAt(baseOf(value)?.stored, name) !== undefined
       const named = part === undefined ? undefined : leafOf(name, part)
       const hasNewValue = named !== undefined && named !== leaf && kept.has(named)
       if (isUnset(value, name) || isDeleted || hasNewValue || !isProtected(leaf)) continue
-      const count = kept.get(leaf) ?? 0
-      if (count > 0) kept.set(leaf, count - 1)
-      // A field that the program has passed on is not lost if a transform removes the whole object.
-      else if (named !== leaf || !mayFilter) throw droppedError([...path, name], false, details)
+      needed.push({ leaf, path: [...path, name], isGiven: named === leaf })
     }
   }
   const checkMoved = (own: Outline, value: Fields, path: Path): void => {
@@ -101,7 +99,7 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
     }
     const isReplaced = isSameVariant(own, atPath, value) && (path.length === 0 || !haveOtherIds(value, atPath))
     const before = isReplaced ? atPath : movedHere(own, value)
-    if (path.length > 0) checkReplaced(own, value, before, path)
+    if (path.length > 0) noteReplaced(own, value, before, path)
     checkMoved(own, value, path)
     for (const [key, part, inner] of childrenOf(own, value)) {
       const isListed = variantsOf(own, value).some(({ fields }) => fields.has(String(key)))
@@ -109,6 +107,13 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
     }
   }
   visit(outline, given, stored, [])
+  // Count first the fields that the program has passed on, so that among equal fields the error names a missing one.
+  for (const { isGiven, leaf, path } of needed.sort((a, b) => Number(b.isGiven) - Number(a.isGiven))) {
+    const count = kept.get(leaf) ?? 0
+    if (count > 0) kept.set(leaf, count - 1)
+    // A field that the program has passed on is not lost if a transform removes the whole object.
+    else if (!isGiven || !mayFilter) throw droppedError(path, false, details)
+  }
 }
 
 /**
