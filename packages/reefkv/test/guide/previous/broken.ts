@@ -16,6 +16,11 @@ export const broken: ReadonlyArray<Broken> = [
     change: "`reefkv/unstorage` needs the option"
   },
   {
+    suite: "programs",
+    test: "readme.system.test.ts: effect.md, example 1",
+    change: "in Effect, use `Schema.toType`"
+  },
+  {
     suite: "README commands",
     test: "readmeCommands.system.test.ts: the tested commands are those of the README",
     change: "the repository pins Bun 1.5.0"

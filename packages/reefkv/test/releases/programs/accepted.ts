@@ -60,7 +60,7 @@ export const accepted: ReadonlyArray<Accepted> = [
       at === "events"
         ? previous.startsWith('{type: "field-missing"')
         : traits.some((trait) => trait === "forgotten field" || trait === "broken migration") &&
-          /^throws CollectionError\(reason: "invalid-value", collection: "users", key: \[\d+\], field: /.test(today)
+          /^throws CollectionError\(reason: "invalid-value", collection: "users", field: "\w+", key: /.test(today)
   },
   {
     change: "A default from the clock gives old rows one time",
