@@ -32,8 +32,9 @@ export function* rewrittenInPart(
   let before: unknown
   let given: unknown
   const watched = (visible: unknown) => {
-    before = deepCopyOf(visible)
-    const next = change(visible)
+    before = visible
+    // Pass a copy, because the program or a transform may change it in place.
+    const next = change(deepCopyOf(visible))
     given = takenCopyOf(next)
     return next
   }
