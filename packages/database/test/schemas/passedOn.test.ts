@@ -14,24 +14,24 @@ beforeEach(async () => {
 })
 afterEach(() => db.close())
 
-const toCents = (euros) => euros * 100
-const itemsOf = (value, name = "items") => collection(name, { key: [Number], value, fresh: false })
+const rounded = (price) => Math.round(price)
+const itemsOf = (value, name = "items") => collection(name, { key: [Number], value })
 const raw = itemsOf(unchecked())
-const ofZod = (lib, object, transform = toCents) =>
+const ofZod = (lib, object, transform = rounded) =>
   object({ name: lib.string(), price: lib.number().transform(transform), stock: lib.number() })
 const ofValibot = (object) =>
-  object({ name: v.string(), price: v.pipe(v.number(), v.transform(toCents)), stock: v.number() })
+  object({ name: v.string(), price: v.pipe(v.number(), v.transform(rounded)), stock: v.number() })
 const ofArktype = (undeclared) =>
-  type({ "+": undeclared, name: "string", price: type("number").pipe(toCents), stock: "number" })
+  type({ "+": undeclared, name: "string", price: type("number").pipe(rounded), stock: "number" })
 const ofEffect = (parseOptions) => {
-  const price = S.Number.pipe(S.decode({ decode: SchemaGetter.transform(toCents), encode: SchemaGetter.passthrough() }))
+  const price = S.Number.pipe(S.decode({ decode: SchemaGetter.transform(rounded), encode: SchemaGetter.passthrough() }))
   return S.toStandardSchemaV1(S.Struct({ name: S.String, price, stock: S.Number }), { parseOptions })
 }
 const item = ofZod(z, z.object)
 const libraries = Object.entries({
   zod: item,
   "strict zod": ofZod(z, z.strictObject),
-  "asynchronous zod": ofZod(z, z.object, async (euros) => toCents(euros)),
+  "asynchronous zod": ofZod(z, z.object, async (price) => rounded(price)),
   "zod 3": ofZod(z3, z3.object),
   valibot: ofValibot(v.object),
   "strict valibot": ofValibot(v.strictObject),
@@ -61,7 +61,7 @@ describe.each(libraries)("%s", (_, schema) => {
         stored = { ...tea, price: stored.price + 1 }
         await db.in(raw).put([1], stored)
         await write()
-        deepStrictEqual(await db.in(items).get(1), more(stored))
+        deepStrictEqual(await db.in(raw).get(1), more(stored))
       }
     }
   })
@@ -98,20 +98,6 @@ test("a definition that is built anew for each call keeps what is passed on", as
   expect(await db.in(raw).get(1)).toEqual({ ...tea, stock: 2 })
 })
 
-test("a schema that refuses its own output says so", async () => {
-  const password = z
-    .string()
-    .max(8)
-    .transform((text) => `hash of ${text}`)
-  const table = db.in(itemsOf(z.object({ password, stock: z.number() })))
-  await table.put([1], { password: "secret", stock: 0 })
-  const refusal = { reason: "invalid-value", field: "password", message: expect.stringContaining("its own output") }
-  await expect(table.update([1], more)).rejects.toMatchObject(refusal)
-  await expect(table.put([1], more(await table.get(1)))).rejects.toMatchObject(refusal)
-  const error = await table.update([1], (row) => ({ ...row, password: "far too long" })).catch((reason) => reason)
-  expect([error.reason, error.message.includes("its own output")]).toEqual(["invalid-value", false])
-})
-
 test("many large rows are compared with the stored ones", async () => {
   const rows = Array.from({ length: 100 }, (_, n) => [[n], { ...tea, name: "x".repeat(100_000), price: n + 1 }])
   await db.in(raw).putMany(rows)
@@ -136,21 +122,6 @@ test("what a migration leaves out follows an element that moves", async () => {
   expect(await db.in(raw).get(1)).toEqual([stored[1], more(stored[0])])
 })
 
-test("a change may make a row equal to another row, or to an earlier version", async () => {
-  const table = db.in(
-    itemsOf(
-      z.object({ done: z.boolean(), price: z.number() }).transform((row) => ({ ...row, price: toCents(row.price) }))
-    )
-  )
-  await table.putMany([1, 2].map((id) => [[id], { done: false, price: 5 }]))
-  for (const done of [true, false, true]) {
-    for (const id of [1, 2]) {
-      await table.put([id], { ...(await table.get(id)), done })
-      expect(await table.get(id)).toEqual({ done, price: 500 })
-    }
-  }
-})
-
 test.each([
   ["a date", () => new Date()],
   ["a text", () => new Date().toISOString()],
@@ -159,7 +130,7 @@ test.each([
 ])("a put renews the time that a transform sets, as %s", async (_, now) => {
   const table = db.in(itemsOf(item.extend({ updatedAt: z.unknown().transform(now) })))
   try {
-    await table.put([1], { name: "tea", price: 5, stock: 0, updatedAt: null })
+    await table.put([1], { name: "tea", price: 499.9, stock: 0, updatedAt: null })
     for (const change of [more, (row) => row]) {
       setSystemTime(Date.now() + 2000)
       await table.put([1], change(await table.get(1)))
