@@ -178,3 +178,24 @@ test("advanceClock refuses what is no duration, and what is no embedded database
   expect(() => advanceClock(db, 5)).toThrow('must be a duration like "500ms"')
   expect(() => advanceClock({ raw: {} }, "1s")).toThrow("it needs a database from `open`")
 })
+
+test("a backup from before a migration that lower-cases a unique address can be converted", async () => {
+  const migrations = [({ email }) => ({ email: email.toLowerCase() })]
+  const lowered = collection("users", { key: [Number], value: unchecked(), unique: ["email"], migrations })
+  const folder = newFolder()
+  await using db = await open()
+  await db.in(users).putMany(["Ada@x.org", "ADA@x.org"].map((email, id) => [id, { email }]))
+  await db.backup(folder)
+
+  await using copy = await open()
+  await copy.restore(folder)
+  const table = copy.in(lowered)
+  expect(await table.by("email", "ada@x.org").keys()).toEqual([[0], [1]])
+  await expect(table.insert(2, { email: "bob@x.org" })).rejects.toMatchObject({ reason: "other-shape" })
+  await expect(copy.indexed(lowered)).rejects.toThrow("users[1]: the row [0] has the same email")
+  await copy.in(users).put(1, { email: "Eve@x.org" })
+  await copy.indexed(lowered)
+  await expect(table.insert(2, { email: "eve@x.org" })).rejects.toMatchObject({ reason: "taken" })
+  await table.insert(2, { email: "bob@x.org" })
+  expect(await copy.checkIndexes(lowered)).toMatchObject({ rows: 3, entries: 3, faults: 0 })
+})

@@ -7,7 +7,7 @@ import { virtualStore } from "../virtualStore.ts"
 test("expiry, fills, consumers and schedules wait for the end of a restore", async () => {
   await using world = await virtualStore()
   const plain = collection("accounts", { key: [Number], value: unchecked<{ email: string }>() })
-  const indexed = collection("accounts", { key: [Number], value: unchecked<{ email: string }>(), unique: ["email"] })
+  const indexed = collection("accounts", { key: [Number], value: unchecked<{ email: string }>(), index: ["email"] })
   const mails = queue("mails", { value: unchecked<string>() })
   const all = () => world.store.snapshot().scan().toArray()
   const events: Array<string> = []

@@ -40,8 +40,8 @@ export const inJobs: MutantsByName = {
     what: "a send whose id belongs to a running job is dropped",
     workload: "queues",
     in: "admit",
-    from: "claim.keepMs !== undefined",
-    to: "true"
+    from: "if (claim.keepMs !== undefined) return",
+    to: "if (true) return"
   },
   "follower-starts-early": {
     what: "a message that was sent during a job starts while that job waits for its retry",

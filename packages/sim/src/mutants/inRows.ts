@@ -97,6 +97,12 @@ export const inRows: MutantsByName = {
     from: "await reindexRow(txn, shapes, definition, packed, row, { stale })",
     to: "[]"
   },
+  "renamed-value-not-claimed": {
+    what: "during an upgrade, a write looks for its unique value only in the rows of its own form",
+    workload: "migrations",
+    in: "claimRenamed",
+    from: "await claimEntries(txn, target, other, entries, packed, own.field)"
+  },
   "downgrade-unannounced": {
     what: "a downgrade lets processes write the old form while others still rely on the indexes of the new form",
     workload: "migrations",
