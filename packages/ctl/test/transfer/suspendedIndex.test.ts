@@ -51,6 +51,6 @@ test("an import starts no conversion", async () => {
   await using files = await openFiles()
   await files.db.in(users).put([1], { mail: "ada" })
   const importing = files.imported("users", await files.exported("users"), { definition: `${definition}#indexedUsers` })
-  await expect(importing).rejects.toThrow("mail is unique, but migration 1 may change it")
+  expect(await importing).toContain("mail is unique, but migration 1 may change it")
   await files.db.in(users).put([2], { mail: "bob" })
 })

@@ -92,10 +92,10 @@ test("rows of another collection keep the defaults that a read of the source add
 
 test("a copy is refused if a value that is unique only in the newer form is taken", async () => {
   const newer = itemsOf({ migrations: [{ up, down }], unique: ["email"] })
-  await db.in(raw).put([1], { mail: "a" })
+  await db.in(newer).put([1], { email: "a" })
   await before.in(raw).put([2], { mail: "a" })
   await expect(db.in(newer).copyFrom(before.in(raw))).rejects.toMatchObject({ reason: "taken" })
-  expect(await db.in(raw).count()).toBe(1)
+  expect(await db.in(newer).count()).toBe(1)
 })
 
 test("an error says how many rows were copied", async () => {

@@ -148,11 +148,13 @@ test.each([[["nick"]], [["tenant"]], [["tenant", "nick"]], [false]])(
     await putAll([user("A", "Ada"), user("a", "Bob")].map(down), {
       unique: [{ on: ["tenant", "nick"], ...folding(folded) }]
     })
-    for (const _ of ["before the upgrade", "after it"]) {
+    // Before the upgrade, only an old index with the same options lets the newer version write.
+    const early = String(folded) === "nick" ? taken : { reason: "other-shape" }
+    for (const refusal of [early, taken]) {
       const users = table(newer)
-      await expect(users.put([3], user("A", "ADA"))).rejects.toMatchObject(taken)
+      await expect(users.put([3], user("A", "ADA"))).rejects.toMatchObject(refusal)
       // This value is the same in each of the indexes, but the stored row's value is not.
-      await expect(users.put([3], user("a", "bob"))).rejects.toMatchObject(taken)
+      await expect(users.put([3], user("a", "bob"))).rejects.toMatchObject(refusal)
       expect([await ids(users.by(on, ["A", "ada"])), await ids(users.by(on, ["a", "ada"]))]).toEqual([[1], []])
       await db.upgrade(define(newer))
     }

@@ -6,6 +6,7 @@ import { Stream } from "effect"
 import { z } from "zod"
 import { collection, type Database, type DatabaseEvent, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { readShape } from "../../../src/collections/shapes/storedShape.ts"
 
 let world: VirtualStore
 let db: Database
@@ -161,7 +162,8 @@ test("a plain index gets an option while both programs run, and is dropped after
 
   await db.indexed(define(older))
   expect([await db.dropIndex(define(older), "name"), await db.dropIndex(define(older), "name")]).toEqual([true, false])
-  await table(newer).put([4], { name: "cy" })
+  await expect(table(newer).put([4], { name: "cy" })).rejects.toThrow("its unique index was dropped")
+  await table(older).put([4], { name: "cy" })
   expect(events.at(-1)).toMatchObject({ field: "name", message: expect.stringContaining("index of name was dropped") })
   expect(await db.checkIndexes(define(older))).toMatchObject({ entries: 4, faults: 0 })
 })
@@ -199,15 +201,18 @@ describe("a renamed field", () => {
   const newer = { unique: [{ on: "name", ...both }], migrations }
 
   test.each([
-    [{ on: "nick", ...both }, []],
-    ["nick", ["name"]]
-  ])("stays unique in any case beside the index %j", async (older, unused) => {
+    [{ on: "nick", ...both }, 0],
+    ["nick", 1]
+  ])("stays unique in any case beside the index %j", async (older, migrations) => {
     await putAll([{ nick: "Ada" }, {}], { unique: [older] })
+    // This converts the rows only if the old index has other options.
+    await db.indexed(define(newer))
+    expect(await readShape(world.store.snapshot(), define(newer).name)).toMatchObject({ migrations })
     const users = table(newer)
     await users.put([3], {})
     await expect(users.put([4], { name: "ada" })).rejects.toMatchObject({ reason: "taken", field: "name" })
     expect([await ids(users.by("name", "ADA")), await ids(users.by("name", null))]).toEqual([[1], [2, 3]])
-    expect(events.flatMap((event) => (event.type === "index-unused" ? event.field : []))).toEqual(unused)
+    expect(events.flatMap((event) => (event.type === "index-unused" ? event.field : []))).toEqual([])
     await db.upgrade(define(newer))
     expect([await ids(users.by("name", "ADA")), await ids(users.by("name", null))]).toEqual([[1], [2, 3]])
     expect((await db.checkIndexes(define(newer))).faults).toBe(0)

@@ -69,8 +69,10 @@ describe.each(["ready", "being filled"])("getBy in an index that is %s", (state)
   test("sees the writes of its transaction, and the moment of its snapshot", async () => {
     const before = db.snapshot({ timestamp: await db.snapshot().timestamp() })
     await db.transaction(async (tx) => {
-      await tx.in(orders).put([1], { number: 11 })
-      await tx.in(orders).put([3], { number: 20 })
+      // A program that declares the unique index would wait for its filling.
+      const writer = tx.in(state === "ready" ? orders : bare)
+      await writer.put([1], { number: 11 })
+      await writer.put([3], { number: 20 })
       expect(await tx.in(orders).getBy("number", 10)).toBeUndefined()
       expect(await tx.in(orders).getBy("number", 20)).toEqual([[3], { number: 20 }])
     })

@@ -340,6 +340,7 @@ describe("writes", () => {
         }
       ]
     })
+    await db.indexed(newer)
     const patching = db.in(newer).list({ limit: 2 }).patch({ code: "u999", user: "u9", at: 99 })
     await expect(patching).rejects.toMatchObject({ reason: "taken" })
   })

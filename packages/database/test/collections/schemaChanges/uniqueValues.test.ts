@@ -518,7 +518,7 @@ describe("a migration that may change a unique value", () => {
 })
 
 test("the guide's recipe changes unique values through a new field, while both versions write", async () => {
-  const users = (shape, options) => collection("users", { key: [Number], value: z.object(shape), ...options })
+  const users = (shape, options) => collection("rows", { key: [Number], value: z.object(shape), ...options })
   const optional = z.string().optional()
   const original = users({ email: z.string() }, { unique: ["email"] })
   const onWrite = (row) => ({ ...row, login: row.email?.toLowerCase() ?? row.login })
@@ -528,7 +528,11 @@ test("the guide's recipe changes unique values through a new field, while both v
   await db.indexed(both)
   await db.in(both).put(2, { email: "Bob" })
   await db.in(original).patch(2, { email: "Rob" })
-  const rewrite = () => db.in(both).list().update((row) => row, { batchSize: 128 })
+  const rewrite = () =>
+    db
+      .in(both)
+      .list()
+      .update((row) => row, { batchSize: 128 })
   expect(await reasonOf(rewrite())).toBe("taken")
   await db.in(both).patch(1, { email: "Ada2" })
   await rewrite()

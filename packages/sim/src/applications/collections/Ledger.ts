@@ -102,7 +102,7 @@ export class Ledger {
   writeOf(key: number, item: Item): Write {
     const write = this.writes[item.write]
     const written = write?.rows.get(key)
-    if (write === undefined || !isDeepStrictEqual(item, written)) {
+    if (write === undefined || !isDeepStrictEqual({ ...item, plan: item.plan ?? written?.plan }, written)) {
       return this.run.fail(`row ${key} is ${JSON.stringify(item)}, but ${JSON.stringify(written)} was written`)
     }
     this.committed(write)

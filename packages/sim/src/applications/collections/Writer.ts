@@ -44,7 +44,7 @@ export class Writer {
 
   async put(call: "put" | "insert" | "putMany" | "insertMany", keys: ReadonlyArray<number>): Promise<void> {
     const ttl = Math.random() < this.program.expiring ? oneOf(ttlsMs) : undefined
-    const options: PutOptions = ttl === undefined ? {} : { ttl: `${ttl}ms` }
+    const options: PutOptions = { ...this.replacing, ...(ttl !== undefined && { ttl: `${ttl}ms` }) }
     const expiry: Expiry = { ...noExpiry, ...(ttl !== undefined && { earliestMs: (await this.nowMs()) + ttl }) }
     const write = this.ledger.begin(call, this.newItems(keys), expiry)
     const rows = this.rowsOf(write)
@@ -96,7 +96,12 @@ export class Writer {
         forget()
         const item = itemOf(program, value)
         const base = ledger.writeOf(key, item)
-        const write = ledger.begin("update", [[key, { ...item, ...changes }]], base.expiry, base)
+        const write = ledger.begin(
+          "update",
+          [[key, { ...item, plan: base.rows.get(key)?.plan, ...changes }]],
+          base.expiry,
+          base
+        )
         writes.push(write)
         // The older version does not return the field that it does not know, and ReefKV must keep it.
         return this.rowsOf(write)[0]![1]
@@ -115,7 +120,7 @@ export class Writer {
     return this.record("transaction", [write], () =>
       this.db.transaction(async (tx) => {
         const table = tx.in(this.program.definition)
-        await Promise.all([table.delete(gone), ...this.rowsOf(write).map((row) => table.put(...row))])
+        await Promise.all([table.delete(gone), ...this.rowsOf(write).map((row) => table.put(...row, this.replacing))])
         if (isAbandoned) throw rollBack
       })
     )
@@ -135,6 +140,11 @@ export class Writer {
     }
     for (const write of writes) ledger.committed(write)
     run.count(call)
+  }
+
+  /** Without `fresh`, a put of the older version would keep the `plan` of the row that it replaces. */
+  private get replacing(): PutOptions {
+    return this.program.older === undefined ? {} : { fresh: true }
   }
 
   private get table() {
