@@ -1,12 +1,7 @@
 /** The definitions of pendingMigration.test.ts. An import loads them from a module. */
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
 
-export const calls = { up: 0 }
-
-const up = ({ mail, ...rest }: { mail?: string }) => {
-  if (mail?.startsWith("old")) calls.up++
-  return { ...rest, mail: mail?.toLowerCase() }
-}
+const up = ({ mail }: { mail: string }) => ({ mail: mail.toLowerCase() })
 const options = { key: [Number], value: unchecked(), unique: ["mail"] } as const
 
 export const older = collection("users", options)

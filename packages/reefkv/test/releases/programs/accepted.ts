@@ -72,6 +72,14 @@ export const accepted: ReadonlyArray<Accepted> = [
     }
   },
   {
+    change: "writes are refused while a new migration may change a unique field",
+    example: "deploys/zod/4",
+    covers: ({ step, today, traits }) =>
+      traits.includes("migration beside a unique field") &&
+      (today.startsWith('throws CollectionError(reason: "other-shape"') ||
+        /^(indexed|upgrade and downgrade)$/.test(step))
+  },
+  {
     change: "a lock's `token` is always a timestamp",
     example: "counters/unchecked/0",
     covers: ({ at, previous, today }) => at === "Database#lock" && /^\d+n$/.test(previous) && today === "<timestamp>"

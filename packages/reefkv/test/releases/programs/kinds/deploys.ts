@@ -65,6 +65,7 @@ const mayBeMissing = async ({ fields, objects }: Library, kind: string): Promise
 /** Each deploy adds a field and perhaps an index. A migration gives a required field its value, unless that is forgotten. */
 const deploy = async (p: Program, version: Version, kind: string, change: string): Promise<Version> => {
   p.traits.add(change)
+  if (hasUnique(p)) p.traits.add("migration beside a unique field")
   let next = migrations[change](p, version)
   if (!(kind in next.model.kinds)) {
     const { library } = next.model
@@ -83,15 +84,20 @@ const deploy = async (p: Program, version: Version, kind: string, change: string
   return { ...next, indexes: [...new Set([...next.indexes, ...added])] }
 }
 
-const define = (p: Program, { indexes, migrations, model, unique }: Version) =>
-  p.reefkv.collection("users", {
+/** Most migrations here may change any field. Beside a unique index that ends the comparison, so few programs have one. */
+const hasUnique = (p: Program): boolean => p.number % 5 === 4
+
+const define = (p: Program, { indexes, migrations, model, unique }: Version) => {
+  const others = indexes.filter((index) => index !== unique)
+  const own = p.rng.chance(0.2) ? { on: unique, ignoreCase: true } : unique
+  return p.reefkv.collection("users", {
     key: [Number],
     keyFields: ["id"],
     value: model.schema(),
     migrations,
-    index: indexes.filter((index) => index !== unique),
-    unique: [p.rng.chance(0.2) ? { on: unique, ignoreCase: true } : unique]
+    ...(hasUnique(p) ? { index: others, unique: [own] } : { index: [...others, own] })
   })
+}
 
 const someCalls = async (p: Program, name: string, version: Version, users, count: number): Promise<void> => {
   const calls = p.rng.shuffle(Object.entries({ ...reads(p, version), ...writes(p, version) })).slice(0, count)
