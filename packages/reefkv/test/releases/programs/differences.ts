@@ -31,6 +31,9 @@ const inLines = (at: string, previous: ReadonlyArray<string>, today: ReadonlyArr
   ]
 }
 
+/** The counter `changes` of a shape depends on the number of steps of a schema change. Only its growth has a meaning. */
+const withoutCounter = (line: string): string => line.replace(/gchanges.{1,9}?gversion/, "gchanges…gversion")
+
 /** The first call that differs. Everything after it in the step can be its consequence. */
 const inCalls = (previous: Step, today: Step): Found | undefined => {
   for (let at = 0; at < Math.max(previous.calls.length, today.calls.length); at++) {
@@ -61,7 +64,7 @@ export const differencesOf = (previous: Trace, today: Trace): { differences: Arr
       return { differences, compared: at }
     }
     const call = inCalls(before, now)
-    const stored = inLines("stored", before.stored, now.stored)
+    const stored = inLines("stored", before.stored.map(withoutCounter), now.stored.map(withoutCounter))
     const found = call === undefined ? [...inLines("events", before.events, now.events), ...stored] : [call]
     differences.push(...found.map((one) => ({ step, traits, context, ...one })))
     if (stored.length > 0) return { differences, compared: at + 1 }
