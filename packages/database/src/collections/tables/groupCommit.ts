@@ -14,11 +14,11 @@ import {
 } from "@reefkv/client/internal"
 import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../errors/errors.ts"
+import { explainIndexError } from "../rows/explainIndexError.ts"
+import { NotFilled } from "../rows/UnfilledUnique.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
-import { NotFilled } from "../shapes/UnfilledUnique.ts"
 import type { Body } from "../writes/RowWriter.ts"
-import { explainIndexError } from "./explainIndexError.ts"
 
 export const followersMax = 255
 /**

@@ -15,10 +15,10 @@ import { hasExpired } from "../../store/storedRows.ts"
 import type { Clock } from "../../time/Clock.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { entriesNotIn, type Index } from "../definitions/indexEntries.ts"
+import type { Shape } from "../shapes/shapes.ts"
+import { shared } from "../shapes/shared.ts"
+import { isDroppedIn } from "../shapes/storedShape.ts"
 import { RowsAsRead } from "./RowsAsRead.ts"
-import type { Shape } from "./shapes.ts"
-import { shared } from "./shared.ts"
-import { isDroppedIn } from "./storedShape.ts"
 
 type Entries = ReadonlyArray<Uint8Array>
 

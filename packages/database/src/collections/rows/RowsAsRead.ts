@@ -7,9 +7,9 @@ import { PageSize } from "../../store/PageSize.ts"
 import { hasExpired, viewPage } from "../../store/storedRows.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { entriesNotIn, entriesOf, type Index } from "../definitions/indexEntries.ts"
-import { valueToStore } from "../rows/readValue.ts"
-import { takenError, writeRow } from "../rows/writeRow.ts"
-import type { Target } from "./Target.ts"
+import type { Target } from "../shapes/Target.ts"
+import { valueToStore } from "./readValue.ts"
+import { takenError, writeRow } from "./writeRow.ts"
 
 type Entries = ReadonlyArray<Uint8Array>
 
