@@ -64,7 +64,7 @@ export const accepted: ReadonlyArray<Accepted> = [
   },
   {
     change: "A default from the clock gives old rows one time",
-    example: "deploys/zod/1",
+    example: "deploys/zod/21",
     covers: ({ at, previous, today, traits }) => {
       const withoutTimes = (text: string) => text.replace(/generated: Date\(\d+\)/g, "")
       if (at === "stored" && today.startsWith('["users", 2, 6, ')) return true
