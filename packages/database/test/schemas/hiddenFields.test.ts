@@ -71,6 +71,12 @@ describe.each(
   })
 })
 
+test("a value without fields is stored as it is", async () => {
+  await raw().put(1, Number.NaN)
+  await db.in(define(z.nan())).put(2, Number.NaN)
+  expect(await raw().list().values()).toEqual([Number.NaN, Number.NaN])
+})
+
 test("watches and live queries omit the field", async () => {
   const users = define(user)
   await raw().put(1, stored)

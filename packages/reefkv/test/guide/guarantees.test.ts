@@ -18,7 +18,7 @@ test("a cursor needs no escaping in a URL", async () => {
   }
 })
 
-test("both versions write after a nested optional field is removed, and its value stays until a put leaves it out", async () => {
+test("both versions write after a nested optional field is removed, and its value stays until a fresh put leaves it out", async () => {
   await using db = await open()
   const address = z.object({ city: z.string() })
   const withFax = address.extend({ fax: z.string().optional() })
@@ -26,9 +26,10 @@ test("both versions write after a nested optional field is removed, and its valu
   const newer = db.in(collection("shops", { key: [Number], value: z.object({ address }) }))
   for (const id of [1, 2]) await older.put(id, { address: { city: "Oslo", fax: "7" } })
   await newer.update(1, (shop) => ({ address: { ...shop.address, city: "Lima" } }))
-  await newer.update(2, () => ({ address: { city: "Kyiv" } }))
-  expect(await older.list().values()).toEqual([{ address: { city: "Lima", fax: "7" } }, { address: { city: "Kyiv" } }])
-  await newer.put(1, { address: { city: "Rome" } })
+  const replacing = newer.update(2, () => ({ address: { city: "Kyiv" } }))
+  await expect(replacing).rejects.toMatchObject({ reason: "invalid-value", field: "address.fax" })
+  expect(await older.list().values()).toEqual(["Lima", "Oslo"].map((city) => ({ address: { city, fax: "7" } })))
+  await newer.put(1, { address: { city: "Rome" } }, { fresh: true })
   expect(await older.get(1)).toEqual({ address: { city: "Rome" } })
 })
 

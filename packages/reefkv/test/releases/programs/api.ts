@@ -75,6 +75,7 @@ const leftOut: ReadonlyArray<string> = [
   "Database#restore",
   // Today's code refuses it.
   "CollectionOptions#fresh",
+  "SendOptions#fresh",
   // `Database#close` calls it.
   "ByteStore#close",
   // These are optional members, which only snapshots have.

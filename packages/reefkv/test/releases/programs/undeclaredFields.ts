@@ -1,5 +1,7 @@
 /** Recognises the differences that come from fields which a program's schema does not declare. */
+import { decodeRow, decodeValue } from "@reefkv/format"
 import type { Difference } from "./differences.ts"
+import { show } from "./side/show.ts"
 
 /** Removes each field with one of these names from the text of a value. */
 const without = (text: string, names: ReadonlyArray<string>): string => {
@@ -28,13 +30,22 @@ export const hidesFields = (difference: Difference): boolean => {
   return at !== "stored" && nestedIn(previous) === nestedIn(today) && hasMore(difference, previous, today)
 }
 
+/** Shows the value in a line of `Step.stored`, if the line is that of a row. */
+const rowIn = (line = ""): string => {
+  const printed = /^\["(?:users|copies)", 0, \d+\] = (.*%.*)$/.exec(line)?.[1]
+  if (printed === undefined) return line
+  const text = printed.replace(/%(..)/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)))
+  const { encoded, ...header } = decodeRow(new Uint8Array(Buffer.from(text, "latin1")))
+  return show([header, decodeValue(encoded)])
+}
+
 /** A row keeps fields that it would have lost. Its index entries may differ too. */
 export const keepsFields = (difference: Difference): boolean => {
   const { previousStep, step, storedBefore } = difference.context
   const linesOf = (lines: ReadonlyArray<string> = []) =>
     new Map([...storedBefore, ...lines.map((line) => [line.split(" = ")[0], line] as const)])
   const [previous, today] = [linesOf(previousStep.stored), linesOf(step?.stored)]
-  const isKept = () => [...today].some(([key, line]) => hasMore(difference, line, previous.get(key) ?? ""))
+  const isKept = () => [...today].some(([key, line]) => hasMore(difference, rowIn(line), rowIn(previous.get(key))))
   return difference.at === "stored" && isKept()
 }
 

@@ -265,5 +265,11 @@ export const rows = async (p: Program, library: Library): Promise<void> => {
       await p.step("a newer version adds fields", writeAsNewer)
     await p.step(name, body)
   }
+  await p.step("a sorted list", () =>
+    p.db
+      .in(users)
+      .list({ sort: ["team", "name"] })
+      .keys()
+  )
   await overUnknownFields(p, model, defined)
 }
