@@ -24,7 +24,7 @@ export const accepted: ReadonlyArray<Accepted> = [
     example: "rows/zod/0",
     covers: (difference) => hidesFields(difference) || keepsFields(difference)
   },
-  { change: "The event `field-dropped` is gone", example: "rows/zod/0", covers: refusesLoss },
+  { change: "The event `field-dropped` is gone", example: "rows/arktype/5", covers: refusesLoss },
   {
     change: "The event `task-not-awaited` is gone",
     example: "rows/zod/0",
