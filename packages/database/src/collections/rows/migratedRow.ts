@@ -21,7 +21,7 @@ import type { Added } from "../../schemas/withDefaults.ts"
 import { withStoredParents } from "../../schemas/withStoredParents.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
-import { valueToStore } from "../rows/readValue.ts"
+import { valueToStore } from "./readValue.ts"
 
 export interface MigratedRow {
   /** The value as a read returns it. */
