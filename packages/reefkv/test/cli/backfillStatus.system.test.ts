@@ -54,7 +54,8 @@ test("an interrupted upgrade shows how many rows its backfill has visited", asyn
     return row
   }
   const upgrading = db.upgrade(events({ migrations: [{ up, down: (row) => row, keeps: ["at"] }] }))
-  await Promise.all([stopped.promise, expect(upgrading).rejects.toThrow("closed")])
+  await expect(upgrading).rejects.toThrow("closed")
+  await stopped.promise
   const [{ collection: name, indexes, rows }] = JSON.parse(await ctl("--json", "status")).backfills
   expect([name, indexes, rows > 800 && rows < 1_200]).toEqual(["events", [["meter"]], true])
   expect(await ctl("collections")).toContain(`filling meter; ${rows.toLocaleString("en")} rows visited`)
