@@ -1,16 +1,15 @@
 /**
  * Validates the value of a `send`. If a handler sends parts of its own message again, those parts are kept as they are
- * stored, as in the update of a row.
+ * stored, as in the update of a row. A message hides no field, because only its fields can tell a copy of the handled
+ * message from a new one.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../errors/errors.ts"
-import { carriesBases } from "../schemas/bases.ts"
-import { type DroppedField, droppedFields } from "../schemas/droppedFields.ts"
-import type { Schema } from "../schemas/parts.ts"
-import { mayHaveUnknowns } from "../schemas/quickChecks.ts"
-import { inputFor, rewritten } from "../schemas/rewritten.ts"
+import { withoutSurplus } from "../schemas/declaredNames.ts"
+import { revealed } from "../schemas/hidden.ts"
+import { isUnchecked, type Schema } from "../schemas/parts.ts"
+import { mayHoldStored, writtenOver } from "../schemas/rewritten.ts"
 import { run } from "../schemas/steps.ts"
-import { separateSurplus, withSurplus } from "../schemas/surplus.ts"
 import { validated, type Wait } from "../schemas/validated.ts"
 
 /** The stored message that a job is handling, and its schema. */
@@ -32,30 +31,19 @@ export const handling = <A>(origin: Origin | undefined, body: () => A): A => {
   return handled.run(origin, body)
 }
 
-/**
- * Works like `validated`. `onDropped` receives the stored fields that the schema does not know, and that the value has
- * but the sent message lacks.
- */
+/** Works like `validated`. */
 export const sentValue = async <A>(
   schema: Schema,
-  value: unknown,
+  given: unknown,
   details: CollectionErrorDetails,
   use: (output: unknown) => A,
-  wait: Wait,
-  onDropped: (dropped: ReadonlyArray<DroppedField>) => void
+  wait: Wait
 ): Promise<A> => {
   const job = handled?.getStore()
   const stored = job?.schema === schema ? job.stored : undefined
-  const { surplus, value: declared } = separateSurplus(schema, value)
-  const copy = inputFor(schema, declared)
-  const hasBases = carriesBases(copy)
-  if (copy === undefined || (stored === undefined && !hasBases)) return validated(schema, value, details, use, wait)
-  const output = run(rewritten({ schema }, stored, withSurplus(copy, surplus), { isPut: true }, details))
-  const message = use(output instanceof Promise ? await wait(output) : output)
-  // A message replaces no stored value, so stored fields can be lost only if the value contains objects that a read has
-  // returned.
-  if (!hasBases || !mayHaveUnknowns(schema, copy)) return message
-  const dropped = run(droppedFields({ source: { schema }, stored: undefined, given: copy, result: message }))
-  onDropped(dropped instanceof Promise ? await wait(dropped) : dropped)
-  return message
+  const value = revealed(schema, given)
+  const isNew = isUnchecked(schema) || (stored === undefined && !mayHoldStored(schema, withoutSurplus(schema, value)))
+  if (isNew) return validated(schema, value, details, use, wait)
+  const output = run(writtenOver({ schema }, stored, value, details))
+  return use(output instanceof Promise ? await wait(output) : output)
 }

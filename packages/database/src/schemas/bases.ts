@@ -1,13 +1,11 @@
 /**
- * Each object that a read returns carries a hidden base: a copy of its content at the time of the read. A later write
- * compares the object with its base to find the unchanged parts. No other state of a read influences what a write
- * stores.
+ * If a read returns a value with parts that the schema does not know, each of its objects carries a base: a copy of its
+ * stored content. A later write takes those parts from the base. No other state of a read influences what a write stores.
  */
 
-import { copyOf, expandsBeyond } from "@reefkv/format/internal"
-import { orElse, ownCopyOf } from "./compare.ts"
+import { copyOf } from "@reefkv/format/internal"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
-import { type Container, hasParts, isContainer, objectsIn, outlinesIn, withElements } from "./leaves.ts"
+import { type Container, hasParts, isContainer, outlinesIn, withElements } from "./leaves.ts"
 import { anything, type Outline } from "./Outline.ts"
 import type { Schema } from "./parts.ts"
 import type { Fields } from "./withDefaults.ts"
@@ -22,6 +20,8 @@ export interface Base {
   readonly stored: unknown
   readonly outline: Outline
   readonly source: Source
+  /** The fields of `stored` that the read has left out. */
+  readonly hidden?: ReadonlyArray<string>
 }
 
 class Existing {
@@ -52,14 +52,12 @@ class OwnCarrier extends Existing {
  * All copies of the package use one class, because a row that one copy has read can be written through another.
  * Increase the number whenever `Base` or anything in it changes.
  */
-const key = Symbol.for("reefkv/bases/1")
+const key = Symbol.for("reefkv/bases/2")
 const holder: typeof globalThis & { [key]?: typeof OwnCarrier } = globalThis
 holder[key] ??= OwnCarrier
 const Carrier = holder[key]
 
 export const { baseOf } = Carrier
-
-export const carriesBases = (value: unknown): boolean => [...objectsIn(value)].some(baseOf)
 
 /** Gives each object in the value its base, and returns the copy of the whole value. */
 export const attachBases = (source: Source, value: unknown, outline = inputOutlineOf(source.schema)): unknown => {
@@ -75,36 +73,20 @@ export const attachBases = (source: Source, value: unknown, outline = inputOutli
   return stored
 }
 
-const plainClasses = new Set<unknown>(["Object", "Array", "Map", "Set", undefined])
-
-/**
- * Returns a deep copy whose objects keep their bases. Instances of classes are not copied, because a schema may require
- * the class. Throws if the value has a cycle.
- */
-export const copyWithBases = (value: unknown): unknown => {
-  if (!hasParts(value)) return ownCopyOf(value)
-  const prototype: object | null = Object.getPrototypeOf(value)
-  const isLiteral = prototype === Object.prototype || prototype === Array.prototype
-  if (!isLiteral && !plainClasses.has(prototype?.constructor?.name)) return value
-  return withBaseOf(value, mapObjects(value, copyWithBases))
+/** Gives a new object its base, and returns the object. */
+export const withBase = <A extends object>(object: A, base: Base | undefined): A => {
+  if (base !== undefined) new Carrier(object, base)
+  return object
 }
-
-/**
- * Like `copyWithBases`, for an unchecked value of the program. Returns undefined if the value is too large or cannot be
- * read. The validation then reports that problem.
- */
-export const takenCopyOf = <A>(value: A): A | undefined =>
-  orElse(() => (expandsBeyond(value) ? undefined : (copyWithBases(value) as A)), undefined)
 
 /** Gives `copy` the base of `original`, and returns `copy`. It must be a new object without a base. */
-export const withBaseOf = <A extends object>(original: unknown, copy: A): A => {
-  const base = baseOf(original)
-  if (base !== undefined) new Carrier(copy, base)
-  return copy
-}
+export const withBaseOf = <A extends object>(original: unknown, copy: A): A => withBase(copy, baseOf(original))
 
 /** A shallow copy in which `change` has replaced the parts that are objects. */
-const mapObjects = (value: Container | Fields, change: (part: unknown, at: string | number) => unknown): object => {
+export const mapObjects = (
+  value: Container | Fields,
+  change: (part: unknown, at: string | number) => unknown
+): object => {
   if (isContainer(value)) {
     const elements: Array<unknown> = []
     for (const part of value.values()) elements.push(typeof part === "object" ? change(part, elements.length) : part)

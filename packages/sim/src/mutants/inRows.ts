@@ -87,8 +87,8 @@ export const inRows: MutantsByName = {
     what: "an update by the older program erases the field that only the newer one knows",
     workload: "migrations",
     in: "rewritten",
-    from: "parts.restore(output)",
-    to: "output"
+    from: "writtenOver(source, atKey, revealed(schema, value), details)",
+    to: "writtenOver(source, undefined, { ...value }, details)"
   },
   "upgrade-keeps-old-entries": {
     what: "an upgrade does not rewrite the rows that the index of a renamed field needs",
@@ -97,11 +97,17 @@ export const inRows: MutantsByName = {
     from: "await reindexRow(txn, shapes, definition, packed, row, { stale })",
     to: "[]"
   },
+  "renamed-value-not-claimed": {
+    what: "during an upgrade, a write looks for its unique value only in the rows of its own form",
+    workload: "migrations",
+    in: "claimRenamed",
+    from: "await claimEntries(txn, target, other, entries, packed, own.field)"
+  },
   "downgrade-unannounced": {
     what: "a downgrade lets processes write the old form while others still rely on the indexes of the new form",
     workload: "migrations",
     in: "downgrade",
-    from: "fresh } }) await outlastScans(work, collection)",
+    from: "fresh } }) await outlastLease(work)",
     to: "fresh } })"
   }
 }
