@@ -26,7 +26,10 @@ const makeWorld = (options: { durable?: true; restoreIfEmpty?: true } = {}) => {
   const onEvent = ({ type }: { type: string }) => void events.push(type)
   const start = (hasBackup = true) => open(directory, { onEvent, ...(hasBackup && { backup: { to, ...options } }) })
   const session = async (work: (db: Awaited<ReturnType<typeof start>>) => Promise<unknown>, hasBackup = true) => {
-    await using db = await start(hasBackup)
+    const db = await start(hasBackup)
+    // `close` rejects if the damage has stopped the backup.
+    const close = () => db.close().catch((error) => expect(error).toMatchObject(damaged))
+    await using _ = { [Symbol.asyncDispose]: close }
     if (!hasBackup) {
       // Release 0.13 lets a program without the option `backup` write to a durable directory.
       await using shared = await openByteStore({ directory })
