@@ -60,16 +60,21 @@ const Carrier = holder[key]
 export const { baseOf } = Carrier
 
 /** Gives each object in the value its base, and returns the copy of the whole value. */
-export const attachBases = (source: Source, value: unknown, outline = inputOutlineOf(source.schema)): unknown => {
+export const attachBases = (
+  source: Source,
+  value: unknown,
+  outline = inputOutlineOf(source.schema) ?? anything
+): unknown => {
   if (!hasParts(value)) return copyOf(value)
   let outlineAt: ReturnType<typeof outlinesIn> | undefined
   const stored = mapObjects(value, (part, at) => {
     if (!hasParts(part)) return copyOf(part)
-    outlineAt ??= outlinesIn(outline ?? anything, value)
+    if (outline === anything) return attachBases(source, part, outline)
+    outlineAt ??= outlinesIn(outline, value)
     return attachBases(source, part, outlineAt(at) ?? anything)
   })
   // The object may already have a base, because a migration can return the same constant for each row.
-  if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, outline: outline ?? anything, source })
+  if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, outline, source })
   return stored
 }
 

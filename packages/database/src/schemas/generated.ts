@@ -4,7 +4,8 @@
  */
 import { copyOf } from "@reefkv/format/internal"
 import { isEqual, orElse } from "./compare.ts"
-import { differencesOf } from "./differenceOf.ts"
+import { differenceOf, differencesOf } from "./differenceOf.ts"
+import { andThen } from "./Part.ts"
 import { valueAt } from "./paths.ts"
 import { awaited, run, type Steps } from "./steps.ts"
 import type { ValueSource } from "./valueSources.ts"
@@ -56,21 +57,26 @@ export const isBetween = (first: unknown, second: unknown, third: unknown): bool
 /** The most pairs of calls that a tick of the clock may separate. A slow function is then judged by `isBetween`. */
 const ticksMax = 8
 
+export type RandomPath = ReadonlyArray<string> | undefined | Promise<ReadonlyArray<string> | undefined>
+
 /**
  * Calls `make` again, and returns the path of a random part of its results, if there is one. `first` is the result of a
- * call that began at `startMs`.
+ * call that began at `startMs`, and `earlier` has the results before it.
  */
-export function* randomPathOf(make: () => unknown, first: unknown, startMs: number): Steps<Array<string> | undefined> {
-  const values = [first]
-  for (let fromMs = startMs; ;) {
-    const nextMs = nowMs()
-    values.push(yield* awaited(make()))
-    const path = differencesOf(values.at(-2), values.at(-1)).next().value
-    if (path === undefined || nowMs() === fromMs) return path
-    if (values.length > ticksMax)
-      return values.slice(2).every((third, at) => isBetween(values[at], values[at + 1], third)) ? undefined : path
-    fromMs = nextMs
-  }
+export const randomPathOf = (
+  make: () => unknown,
+  first: unknown,
+  startMs: number,
+  earlier: ReadonlyArray<unknown> = []
+): RandomPath => {
+  const nextMs = nowMs()
+  return andThen(make(), (next) => {
+    const path = differenceOf(first, next)
+    if (path === undefined || nowMs() === startMs) return path
+    const values = [...earlier, first, next]
+    if (values.length <= ticksMax) return randomPathOf(make, next, nextMs, values.slice(0, -1))
+    return values.slice(2).every((third, at) => isBetween(values[at], values[at + 1], third)) ? undefined : path
+  })
 }
 
 /** The comparisons of a default. One with two equally likely values is mistaken for a constant once in 65,536 times. */
@@ -88,7 +94,7 @@ function* sampled(make: () => unknown): Steps<Sample> {
     const value = yield* awaited(make())
     if (value === undefined || value === null) return { kind: "constant", value }
     values.push(orElse(() => copyOf(value), value))
-    if ((yield* randomPathOf(make, value, startMs)) !== undefined) return { kind: "random", value: values[0] }
+    if (yield* awaited(randomPathOf(make, value, startMs))) return { kind: "random", value: values[0] }
   }
   const [value] = values
   return { kind: hasNearTime(value) || !isEqual(value, values.at(-1)) ? "clock" : "constant", value }

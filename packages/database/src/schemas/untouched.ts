@@ -5,7 +5,7 @@
 import type { CollectionErrorDetails } from "../errors/errors.ts"
 import { isEqual } from "./compare.ts"
 import { deepCopyOf, takenCopyOf } from "./copies.ts"
-import { differencesOf } from "./differenceOf.ts"
+import { differenceOf, differencesOf } from "./differenceOf.ts"
 import { hasNearTime, isBetween } from "./generated.ts"
 import { partAt } from "./leaves.ts"
 import { outputFor, type Schema } from "./Part.ts"
@@ -92,9 +92,9 @@ function* changedPathOf(
  * the part. An element of an array may have moved.
  */
 const storedPathOf = (stored: unknown, given: unknown, [step, ...rest]: Path): Path | undefined => {
-  if (step === undefined) return differencesOf(stored, given).next().done ? [] : undefined
+  if (step === undefined) return differenceOf(stored, given) ? undefined : []
   const part = partAt(given, step)
-  const moved = Array.isArray(stored) ? stored.findIndex((one) => differencesOf(one, part).next().done) : -1
+  const moved = Array.isArray(stored) ? stored.findIndex((one) => !differenceOf(one, part)) : -1
   const at = moved < 0 ? step : String(moved)
   const inner = storedPathOf(partAt(stored, at), part, rest)
   return inner && [at, ...inner]

@@ -71,7 +71,9 @@ type Check = (value: unknown) => boolean
 
 const always: Check = () => true
 
-const isCompleteCheckOf = memoized((schema: Schema) => (isUnchecked(schema) ? always : completeCheckOf(partOf(schema))))
+export const isCompleteCheckOf = memoized((schema: Schema) =>
+  isUnchecked(schema) ? always : completeCheckOf(partOf(schema))
+)
 
 /**
  * Returns a check that is true if `withDefaults` certainly has nothing to add, as for nearly all rows. The check
