@@ -11,7 +11,9 @@ import { isUnchecked, mayHaveDefaults } from "./parts.ts"
 export type Fields = Record<string, unknown>
 
 export const isFields = (value: unknown): value is Fields =>
-  typeof value === "object" && value !== null && (value.constructor === Object || kindOf(value) === "Object")
+  typeof value === "object" &&
+  value !== null &&
+  (value.constructor === Object || (!Array.isArray(value) && kindOf(value) === "Object"))
 
 /**
  * The parts that were added to a value, with their paths and the objects that hold them. All elements of an array share
