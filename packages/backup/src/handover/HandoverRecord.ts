@@ -1,6 +1,7 @@
 /** What a database remembers of its handovers, in the record `log/handover`. */
 import { handoverRecordName } from "@reefkv/embedded/internal"
 import { Effect, Option, Schema } from "effect"
+import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { cleanTsOf, decodeRestored } from "../writer/takeover.ts"
 
@@ -40,7 +41,16 @@ export const saveHandoverRecord = ({ records }: BackupEndpoint, record: Handover
   records.set(handoverRecordName, Schema.encodeSync(HandoverRecord)(record))
 
 /** Ends the database's part in handovers, so that programs without the option `backup` may write to it. */
-export const forgetHandovers = ({ records }: BackupEndpoint) => records.set(handoverRecordName, undefined)
+export const forgetHandovers = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  // Only the record keeps reads from seeing the mix.
+  if ((yield* readHandoverRecord(endpoint))?.position?.isMixed === true) {
+    return yield* new BackupError({
+      message:
+        "this standby has not finished replacing its rows, so it has a mix of two states. First open it with its option backup, and read a row"
+    })
+  }
+  yield* endpoint.records.set(handoverRecordName, undefined)
+})
 
 /** Reads the record. A restored database that has no record yet gets it from the mark that its restore has left. */
 export const readHandoverRecord = Effect.fnUntraced(function* ({ records }: BackupEndpoint) {

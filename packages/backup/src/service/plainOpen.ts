@@ -29,18 +29,24 @@ const hasData = Effect.fnUntraced(function* (archive: Archive) {
  * Fails if the database is new, unless the archive has answered that it has no data. `isStillNew` is asked again after
  * the archive, because another process may have created the database and begun its backup meanwhile.
  */
-const refuseBesideData = Effect.fnUntraced(function* <E>(archive: Archive, isStillNew: Effect.Effect<boolean, E>) {
+const refuseBesideData = Effect.fnUntraced(function* <E>(
+  archive: Archive,
+  isStillNew: Effect.Effect<boolean, E>,
+  noun: BackupEndpoint["noun"] = "database"
+) {
   if (!(yield* isStillNew)) return
   const found = yield* Effect.result(hasData(archive))
   if ((Result.isSuccess(found) && !found.success) || !(yield* isStillNew)) return
   if (Result.isFailure(found)) {
     const { failure } = found
     const isAway = failure.reason === "unreachable" || failure.reason === "unavailable"
-    const message = `a new database opens only if its archive is known to be empty: ${failure.message}`
+    const message = `a new ${noun} opens only if its archive is known to be empty: ${failure.message}`
     return yield* new BackupError({ message, code: codeOf(failure), ...(isAway && { reason: "unavailable" }) })
   }
+  // `ctl restore` needs a running cluster.
+  const how = noun === "cluster" ? "with the option restoreIfEmpty" : "first with `reefkv ctl restore`"
   return yield* new BackupError({
-    message: `this database is new and empty, but its archive ${archive.name} has data. If its volume is not mounted, mount it. Otherwise restore the archive first with \`reefkv ctl restore\`, or name a new archive`
+    message: `this ${noun} is new and empty, but its archive ${archive.name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`
   })
 })
 
@@ -51,6 +57,14 @@ export const checkNewDirectory = Effect.fnUntraced(function* (directory: string,
   return yield* isAbsent
 })
 
+/** Checks a database that is open. One that is half restored opens, so that its restore can continue. */
+export const checkNewDatabase = (endpoint: BackupEndpoint, archive: Archive) => {
+  const isEmpty = Effect.gen(function* () {
+    return (yield* readRestoreMark(endpoint)) === undefined && (yield* isNew(endpoint))
+  })
+  return refuseBesideData(archive, Effect.retry(isEmpty, { times: repeatsMax }), endpoint.noun)
+}
+
 /**
  * Fails if a directory leaves the handovers although another database has held the archive after it. If the archive
  * cannot be read, the directory opens, and its writer reports what it finds later.
@@ -58,7 +72,7 @@ export const checkNewDirectory = Effect.fnUntraced(function* (directory: string,
 const checkLastHolder = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
   const refuse = (cause: string) =>
     new BackupError({
-      message: `${cause}. Stop the other databases of ${archive.name}, open this one with restoreIfEmpty, write to it, and close it. Then remove restoreIfEmpty`
+      message: `${cause}. Stop the other databases of ${archive.name}, open this one as an embedded database with restoreIfEmpty, write to it, and close it. Then try again`
     })
   const record = yield* readHandoverRecord(endpoint)
   if (record?.position?.isMixed === true) return yield* refuse("this standby has not finished replacing its rows")
@@ -80,11 +94,8 @@ export const checkPlainOpen = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive) {
     // Retry, because the owner of a shared directory may be exiting, and another process then answers.
     const { isInHandovers } = yield* Effect.retry(readMarks(endpoint), { times: repeatsMax })
-    const isEmpty = Effect.gen(function* () {
-      return (yield* readRestoreMark(endpoint)) === undefined && (yield* isNew(endpoint))
-    })
     if (isInHandovers) yield* checkLastHolder(endpoint, archive)
-    else yield* refuseBesideData(archive, Effect.retry(isEmpty, { times: repeatsMax }))
+    else yield* checkNewDatabase(endpoint, archive)
     return isInHandovers
   },
   Effect.catchIf(

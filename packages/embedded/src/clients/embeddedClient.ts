@@ -106,11 +106,15 @@ export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<Embe
 
 /**
  * Opens a client for a tool that inspects another program's directory. It deletes no old versions, and this unlimited
- * history is not saved as the directory's setting.
+ * history is not saved as the directory's setting. By default, the engine is read from the directory.
  */
-export const makeToolClient = (directory: string): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
-  Effect.flatMap(engineOfDirectory(join(directory, "store")), (engine = "sqlite") =>
-    openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined)
+export const makeToolClient = (
+  directory: string,
+  given?: string
+): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
+  Effect.flatMap(
+    given === undefined ? engineOfDirectory(join(directory, "store")) : Effect.succeed(given),
+    (engine = "sqlite") => openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined)
   )
 
 const openClient = Effect.fnUntraced(function* (

@@ -236,7 +236,12 @@ const start = Effect.fnUntraced(function* (
   // Only the part with the transactions has the records of a backup.
   const onRecords =
     apiVersion === "V2"
-      ? yield* trackHandoverRecord(options.gate, scheduler.updateBackupState, scheduler.client.timestamp)
+      ? yield* trackHandoverRecord(
+          options.gate,
+          scheduler.updateBackupState,
+          scheduler.client.timestamp,
+          options.directory
+        )
       : undefined
   const updateBackupState: typeof scheduler.updateBackupState = (request) =>
     Effect.tap(scheduler.updateBackupState(request), () => Effect.sync(() => onRecords?.(request)))

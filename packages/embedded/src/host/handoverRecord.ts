@@ -2,9 +2,12 @@
  * Tells the write gate whether the directory takes part in handovers of a backup archive. The store itself reads the
  * record, so that the gate also covers programs and tools that know nothing of the backup.
  */
+import { existsSync, readdirSync } from "node:fs"
+import { join } from "node:path"
 import type { SchedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
+import { changeFiles } from "../directory/fileErrors.ts"
 import type { WriteGate } from "./WriteGate.ts"
 
 /** The package `backup` writes this record (HandoverRecord.ts). */
@@ -17,6 +20,16 @@ const isMixed = (text: string): boolean =>
     )(text)
   )
 
+/**
+ * True if `ctl backup --forget` has deleted the directory's last report (`reportFiles.ts` in the package `backup`). Up to
+ * 0.13, that command left the handover record behind.
+ */
+export const isBackupForgotten = (directory: string) =>
+  changeFiles(`cannot read ${directory}`, () => {
+    const folder = join(directory, "scheduler", "backups")
+    return existsSync(folder) && readdirSync(folder).length === 0
+  })
+
 type Update = (
   request: pdpb.UpdateBackupStateRequest
 ) => Effect.Effect<{ readonly records: ReadonlyArray<pdpb.BackupRecord> }, SchedulerError>
@@ -25,11 +38,12 @@ type Update = (
 export const trackHandoverRecord = Effect.fnUntraced(function* (
   gate: WriteGate,
   update: Update,
-  timestamp: Effect.Effect<bigint, SchedulerError>
+  timestamp: Effect.Effect<bigint, SchedulerError>,
+  directory: string | undefined
 ) {
   const { records } = yield* update(pdpb.UpdateBackupStateRequest.create({ listPrefixes: [handoverRecordName] }))
   const record = records.find(({ name }) => name === handoverRecordName)
-  gate.isInHandovers = record !== undefined
+  gate.isInHandovers = record !== undefined && !(directory !== undefined && (yield* isBackupForgotten(directory)))
   if (record !== undefined && isMixed(record.text)) gate.mixed.resume(yield* timestamp)
   return ({ put, remove }: Pick<pdpb.UpdateBackupStateRequest, "put" | "remove">): void => {
     if (remove.includes(handoverRecordName)) gate.isInHandovers = false

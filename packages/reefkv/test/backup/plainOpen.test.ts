@@ -1,7 +1,7 @@
 /** What `open` checks with the option `backup` but without `restoreIfEmpty`, and without the option. */
 import { expect, test } from "bun:test"
-import { existsSync } from "node:fs"
-import { embeddedEndpoint } from "@reefkv/backup/internal"
+import { existsSync, readdirSync, rmSync } from "node:fs"
+import { embeddedEndpoint, forgetHandovers } from "@reefkv/backup/internal"
 import { open as openByteStore } from "@reefkv/client"
 import { Effect } from "effect"
 import { open } from "../../src/index.ts"
@@ -80,6 +80,20 @@ test.each([{ restoreIfEmpty: true }, { durable: true }])(
 )
 
 test(
+  "a directory whose backup was forgotten by 0.13, which kept the handover record, accepts writes",
+  async () => {
+    await using files = makePrograms()
+    await write(openIn(files, "volume", { restoreIfEmpty: true }), "first")
+    const reports = files.at("volume", "scheduler", "backups")
+    for (const name of readdirSync(reports)) rmSync(`${reports}/${name}`)
+    await using db = await open(files.at("volume"))
+    await db.in(orders).put(["second"], row)
+    expect(await db.in(orders).count()).toBe(2)
+  },
+  timeoutMs
+)
+
+test(
   "a directory that restoreIfEmpty has filled continues the archive without that option",
   async () => {
     await using files = makePrograms()
@@ -118,12 +132,14 @@ test(
     {
       await using store = await openByteStore({ directory: files.at("standby") })
       const markMixed = Effect.gen(function* () {
-        const { records } = yield* embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
+        const endpoint = yield* embeddedEndpoint({ raw: store.client, txn: store.txnClient }, store.embedded)
+        const { records } = endpoint
         const record = JSON.parse(yield* records.get("log/handover"))
         yield* records.set(
           "log/handover",
           JSON.stringify({ ...record, position: { ...record.position, isMixed: true } })
         )
+        expect((yield* Effect.flip(forgetHandovers(endpoint))).message).toContain("a mix of two states")
       })
       await Effect.runPromise(Effect.scoped(markMixed))
     }

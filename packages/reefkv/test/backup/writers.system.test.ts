@@ -103,6 +103,49 @@ test(
 )
 
 test(
+  "a directory of handovers becomes a node only with its archive, and only if it has held the archive last",
+  async () => {
+    await using programs = makePrograms()
+    const backup = { to: programs.at("archive"), restoreIfEmpty: true }
+    for (const name of ["stale", "last"]) {
+      await using db = await open(programs.at(name), { backup, onEvent() {} })
+      await order(db)
+    }
+    const [host] = freeAddresses(1)
+    const asNode = (name, more) => open(programs.at(name), { cluster: { host, peers: host }, onEvent() {}, ...more })
+    await expect(asNode("last", {})).rejects.toThrow("Give the node that archive")
+    await expect(asNode("stale", { backup })).rejects.toThrow("another database has held the archive")
+    {
+      await using db = await asNode("last", { backup })
+      await order(db)
+    }
+    expect(await rowsIn(backup.to)).toBe(3)
+  },
+  timeoutMs
+)
+
+test(
+  "a new cluster does not open beside an archive with data, unless it restores it",
+  async () => {
+    await using programs = makePrograms()
+    const to = programs.at("archive")
+    {
+      await using lost = await open(programs.at("lost"), { backup: { to } })
+      await order(lost)
+    }
+    const [host] = freeAddresses(1)
+    const asNode = (backup) => open(programs.at("new"), { backup, cluster: { host, peers: host }, onEvent() {} })
+    await expect(asNode({ to })).rejects.toThrow("this cluster is new and empty, but its archive")
+    for (const backup of [{ to, restoreIfEmpty: true }, { to }]) {
+      await using db = await asNode(backup)
+      await order(db)
+    }
+    expect(await rowsIn(to)).toBe(3)
+  },
+  timeoutMs
+)
+
+test(
   "a directory that becomes a node without the option is noticed, and so is a node with another archive and key",
   async () => {
     await using programs = makePrograms()

@@ -2,6 +2,7 @@
 export { fitIntoOneRegion, type SplitLimits } from "../checkers/mergeSizes.ts"
 export { isAway, isExtra } from "../cluster/extras.ts"
 export { crowding, failureDomainsOf } from "../cluster/locations.ts"
+export { peekHasBackupRecord } from "../gc/backupState.ts"
 export { damageNotice } from "../health/damageNotice.ts"
 export { layerNotices, type Notice, Notices } from "../health/Notices.ts"
 export { namesNotice } from "../problems/nameProblems.ts"
