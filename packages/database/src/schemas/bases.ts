@@ -4,11 +4,11 @@
  */
 
 import { copyOf } from "@reefkv/format/internal"
+import type { Fields } from "./Fields.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { type Container, hasParts, isContainer, outlinesIn, withElements } from "./leaves.ts"
 import { anything, type Outline } from "./Outline.ts"
 import type { Schema } from "./parts.ts"
-import type { Fields } from "./withDefaults.ts"
 
 export interface Source {
   readonly schema: Schema
@@ -93,8 +93,8 @@ export const mapObjects = (
   change: (part: unknown, at: string | number) => unknown
 ): object => {
   if (isContainer(value)) {
-    const elements: Array<unknown> = []
-    for (const part of value.values()) elements.push(typeof part === "object" ? change(part, elements.length) : part)
+    const elements: Array<unknown> = Array.isArray(value) ? [...value] : [...value.values()]
+    for (let i = 0; i < elements.length; i++) if (typeof elements[i] === "object") elements[i] = change(elements[i], i)
     return withElements(value, elements)
   }
   const copy = { ...value }

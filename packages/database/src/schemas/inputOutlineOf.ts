@@ -3,10 +3,10 @@
  * transform.
  */
 
+import { isFields } from "./Fields.ts"
 import { ofOtherLibrary, partOf } from "./libraries.ts"
 import { anything, type Option, type Outline } from "./Outline.ts"
 import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
-import { isFields } from "./withDefaults.ts"
 
 const samples = new Map<unknown, readonly [unknown, unknown]>([
   ["string", ["", "a"]],

@@ -3,17 +3,14 @@
  * taken from the schema. The stored fields are already its output, and must not be transformed again.
  */
 
-import { copyOf, eachElement, kindOf } from "@reefkv/format/internal"
+import { copyOf, eachElement } from "@reefkv/format/internal"
+import { deepCopyOf } from "./copies.ts"
+import { type Fields, isFields } from "./Fields.ts"
 import { partOf } from "./libraries.ts"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 import { isUnchecked, mayHaveDefaults } from "./parts.ts"
 
-export type Fields = Record<string, unknown>
-
-export const isFields = (value: unknown): value is Fields =>
-  typeof value === "object" &&
-  value !== null &&
-  (value.constructor === Object || (!Array.isArray(value) && kindOf(value) === "Object"))
+export { type Fields, isFields }
 
 /**
  * The parts that were added to a value, with their paths and the objects that hold them. All elements of an array share
@@ -52,7 +49,7 @@ const filled = (schema: Schema, row: unknown, added: Added | undefined, computes
     if (runsAsWhole(part)) {
       if (!isIncomplete(part, value, computes, true)) return
       if (part.schema === undefined) needsWhole = true
-      else add(value, outputFor(part.schema, copyOf(value)), parent)
+      else add(value, outputFor(part.schema, deepCopyOf(value)), parent)
       return
     }
     for (const inner of part.inner ?? []) fill(inner(), value, parent)
@@ -65,7 +62,7 @@ const filled = (schema: Schema, row: unknown, added: Added | undefined, computes
     }
   }
   fill(partOf(schema), row, undefined)
-  if (needsWhole) add(row, outputFor(schema, copyOf(row)), undefined)
+  if (needsWhole) add(row, outputFor(schema, deepCopyOf(row)), undefined)
   return pending.length === 0 ? row : Promise.all(pending).then(() => row)
 }
 
