@@ -10,7 +10,7 @@ import { revealed } from "../schemas/hidden.ts"
 import { isUnchecked, type Schema } from "../schemas/parts.ts"
 import { mayHoldStored, writtenOver } from "../schemas/rewritten.ts"
 import { run } from "../schemas/steps.ts"
-import { validated, type Wait } from "../schemas/validated.ts"
+import { validatedNow, type Wait } from "../schemas/validated.ts"
 
 /** The stored message that a job is handling, and its schema. */
 export interface Origin {
@@ -31,7 +31,7 @@ export const handling = <A>(origin: Origin | undefined, body: () => A): A => {
   return handled.run(origin, body)
 }
 
-/** Works like `validated`. */
+/** Works like `validatedNow`, but always returns a promise. */
 export const sentValue = async <A>(
   schema: Schema,
   given: unknown,
@@ -43,7 +43,7 @@ export const sentValue = async <A>(
   const stored = job?.schema === schema ? job.stored : undefined
   const value = revealed(schema, given)
   const isNew = isUnchecked(schema) || (stored === undefined && !mayHoldStored(schema, withoutSurplus(schema, value)))
-  if (isNew) return validated(schema, value, details, use, wait)
+  if (isNew) return validatedNow(schema, value, details, use, wait)
   const output = run(writtenOver({ schema }, stored, value, details))
   return use(output instanceof Promise ? await wait(output) : output)
 }

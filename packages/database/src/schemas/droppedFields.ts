@@ -13,7 +13,7 @@ import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
 import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
 import { anything, isOpen, isSameVariant, type Outline, variantsOf } from "./Outline.ts"
-import { transformsOf, unknownsIn } from "./quickChecks.ts"
+import { transformsContainers, unknownsIn } from "./quickChecks.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
 export interface Write {
@@ -57,7 +57,7 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
       kept.set(leaf, (kept.get(leaf) ?? 0) + 1)
     }
   }
-  const mayFilter = transformsOf(outline) === "containers"
+  const mayFilter = transformsContainers(outline)
   const byOwnId = Map.groupBy(describedIn(outline, stored).slice(isFields(stored) ? 1 : 0), ([one]) => idOf(one))
 
   /** Finds the stored object with the same schema and `id`, which the program has rebuilt at another position. */
@@ -81,7 +81,7 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
     const base = baseOf(value)
     // With a transform, a field may be computed by the source's schema, or filtered out together with its object.
     if (base === undefined || mayFilter) return
-    if (transformsOf(inputOutlineOf(base.source.schema) ?? anything) === "containers") return
+    if (transformsContainers(inputOutlineOf(base.source.schema) ?? anything)) return
     for (const name of undeclaredOf(own, value).filter((one) =>
       undeclaredOf(base.outline, base.stored).includes(one)
     )) {

@@ -2,21 +2,12 @@
  * Checks the result of a row's migrations before that result is stored. Storing it overwrites the only copy of the
  * original, so a faulty migration could not be corrected afterwards.
  */
-import {
-  decodeValue,
-  eachElement,
-  join,
-  type Row,
-  rowsOf,
-  shownPath,
-  stepsOf,
-  unpackKey
-} from "@reefkv/format/internal"
-import { CollectionError } from "../../errors/errors.ts"
+import { decodeValue, eachElement, join, type Row, rowsOf, stepsOf, unpackKey } from "@reefkv/format/internal"
 import { isEqual } from "../../schemas/compare.ts"
 import { differenceOf } from "../../schemas/differenceOf.ts"
 import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
 import { migrated } from "../../schemas/upgraded.ts"
+import { inDoubt } from "../../schemas/validated.ts"
 import type { Added } from "../../schemas/withDefaults.ts"
 import { withStoredParents } from "../../schemas/withStoredParents.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -67,11 +58,9 @@ export const refuseBroken = (
 ): void => {
   if (first === undefined) return
   const { expected, found = "a function or a symbol", path } = first
-  const field = shownPath(path)
   const fault = found === "undefined" ? "is missing" : `must be ${expected.join(" or ")}, got ${found}`
-  const problem = `after the migrations, ${field || "the value"} ${fault}. The stored row is unchanged. Correct the migration or the row`
-  const details = { collection, key: unpackKey(packed, keyTypes) }
-  throw new CollectionError("invalid-value", problem, field === "" ? details : { ...details, field })
+  const problem = `${fault}. The stored row is unchanged. Correct the migration or the row`
+  throw inDoubt(path, problem, { collection, key: unpackKey(packed, keyTypes) }, "after the migrations, ")
 }
 
 /** Throws if `next`, the row's new value, keeps a field that the migrations have broken. */

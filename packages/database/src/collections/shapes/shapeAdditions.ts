@@ -3,7 +3,7 @@ import { oldestVersionOf } from "../../schemas/upgraded.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isQueueRows } from "../definitions/queueRows.ts"
 import { isSameReference } from "../definitions/references.ts"
-import { type AnyCollection, checkFit, type Demands, defaultsAt, dueIn, type Need } from "./fitShape.ts"
+import { type AnyCollection, checkFit, type Demands, defaultsAt, dueIn, type Need, needAt } from "./fitShape.ts"
 import { defaultedWith, firstDefaulted } from "./indexDefaults.ts"
 import {
   type AddedIndex,
@@ -14,7 +14,7 @@ import {
   writtenVersionOf
 } from "./storedShape.ts"
 import { twinOf } from "./twinIndex.ts"
-import { needAt, refuseChangedUnique, refuseConverting, renamedIn } from "./uniqueFields.ts"
+import { refuseChangedUnique, refuseConverting, renamedIn } from "./uniqueFields.ts"
 
 /**
  * Returns the shape of a new collection. It has the oldest version that the definition can write, so that a rollback to

@@ -1,7 +1,7 @@
 /** The rules that `create` and `createMany` share. */
 import { packKey, type Range, shown, tuplesWith } from "@reefkv/format"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
-import { hasTransforms } from "../../schemas/quickChecks.ts"
+import { mayTransform } from "../../schemas/parts.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
 import { type Fields, isFields } from "../../schemas/withDefaults.ts"
 import type { PutOptions } from "../contract/Table.ts"
@@ -68,6 +68,6 @@ export const claimOfNewIds = (writer: RowWriter): NewRows => ({
  * key at its call to take its queue position, before an asynchronous schema has finished.
  */
 export const keyBeforeCheck = (definition: AnyCollection, value: unknown): Uint8Array | undefined => {
-  const key = hasTransforms(definition.schema) ? undefined : keyInInput(definition, value)
+  const key = mayTransform(definition.schema) ? undefined : keyInInput(definition, value)
   return key && packKey(key)
 }
