@@ -68,8 +68,7 @@ export const attachBases = (
   if (!hasParts(value)) return copyOf(value)
   let outlineAt: ReturnType<typeof outlinesIn> | undefined
   const stored = mapObjects(value, (part, at) => {
-    if (!hasParts(part)) return copyOf(part)
-    if (outline === anything) return attachBases(source, part, outline)
+    if (outline === anything || !hasParts(part)) return attachBases(source, part, anything)
     outlineAt ??= outlinesIn(outline, value)
     return attachBases(source, part, outlineAt(at) ?? anything)
   })
