@@ -1,6 +1,7 @@
 /** All commands of the tool. */
 
 import { Shell, version } from "@reefkv/process"
+import { Effect } from "effect"
 import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
@@ -35,72 +36,104 @@ import { unsafe } from "./commands/unsafe.ts"
 import { versions } from "./commands/versions.ts"
 import { connections } from "./connections.ts"
 import { root } from "./root.ts"
-import { checkRootFlags } from "./unusedFlags.ts"
+import { checkRootFlags, refuseGiven } from "./unusedFlags.ts"
 
-const groups = [
-  status,
-  {
-    group: "Look",
-    commands: [ready, stores, store, regions, region, regionForKey, raft, consistencyCheck, operators, schedulers]
-  },
-  {
-    group: "Change the cluster",
-    commands: [
-      config,
-      removeNode,
-      removeStore,
-      keepStore,
-      label,
-      member,
-      split,
-      merge,
-      transferLeader,
-      addPeer,
-      removePeer,
-      scatter,
-      cancel,
-      pause,
-      resume,
-      gc,
-      unsafe
-    ]
-  },
-  { group: "Set up", commands: [certs, token] },
-  {
-    group: "Data",
-    commands: [
-      collections,
-      rows,
-      row,
-      sql,
-      queues,
-      queue,
-      checkIndexes,
-      checkReferences,
-      backup,
-      restore,
-      salvage,
-      convert,
-      compare,
-      exportLines,
-      importLines,
-      get,
-      put,
-      remove,
-      scan,
-      versions
-    ]
-  }
-] as const
+/**
+ * Returns a function that makes a command refuse a flag of the root command, which it would ignore. At the prompt the
+ * flag is accepted, because each line inherits the prompt's flags.
+ */
+const refusing =
+  (isAtPrompt: boolean, name: "data" | "keyspace") =>
+  <Name extends string, Input, ContextInput, E, R>(command: Command.Command<Name, Input, ContextInput, E, R>) =>
+    Command.provideEffectDiscard(
+      command,
+      Effect.flatMap(root, (flags) =>
+        refuseGiven(
+          `cannot be used with ${command.name}, because it would have no effect`,
+          isAtPrompt ? {} : { [`--${name}`]: flags[name] }
+        )
+      )
+    )
+
+const groupsOf = (isAtPrompt: boolean) => {
+  const withoutKeyspace = refusing(isAtPrompt, "keyspace")
+  const withoutData = refusing(isAtPrompt, "data")
+  return [
+    withoutKeyspace(status),
+    {
+      group: "Look",
+      commands: [
+        withoutKeyspace(ready),
+        withoutKeyspace(stores),
+        withoutKeyspace(store),
+        regions,
+        region,
+        regionForKey,
+        withoutKeyspace(raft),
+        withoutKeyspace(consistencyCheck),
+        withoutKeyspace(operators),
+        withoutKeyspace(schedulers)
+      ]
+    },
+    {
+      group: "Change the cluster",
+      commands: [
+        withoutKeyspace(config),
+        withoutKeyspace(removeNode),
+        withoutKeyspace(removeStore),
+        withoutKeyspace(keepStore),
+        withoutKeyspace(label),
+        withoutKeyspace(member),
+        split,
+        withoutKeyspace(merge),
+        withoutKeyspace(transferLeader),
+        withoutKeyspace(addPeer),
+        withoutKeyspace(removePeer),
+        withoutKeyspace(scatter),
+        withoutKeyspace(cancel),
+        withoutKeyspace(pause),
+        withoutKeyspace(resume),
+        gc,
+        withoutKeyspace(unsafe)
+      ]
+    },
+    { group: "Set up", commands: [withoutData(withoutKeyspace(certs)), withoutData(token)] },
+    {
+      group: "Data",
+      commands: [
+        collections,
+        rows,
+        row,
+        sql,
+        queues,
+        queue,
+        checkIndexes,
+        checkReferences,
+        backup,
+        restore,
+        withoutKeyspace(salvage),
+        withoutKeyspace(convert),
+        compare,
+        exportLines,
+        importLines,
+        get,
+        put,
+        remove,
+        scan,
+        versions
+      ]
+    }
+  ] as const
+}
 
 /** The commands that can be typed at the interactive prompt: all except the command that starts the prompt. */
-const lines = root.pipe(Command.withSubcommands(groups), (command) =>
+const lines = root.pipe(Command.withSubcommands(groupsOf(true)), (command) =>
   Command.provide(command, (input) => connections(input))
 )
 const prompt = makePrompt(Completions.fromCommand(lines), Command.runWith(lines, { version }))
 
 export const ctl = root.pipe(
-  Command.withSubcommands([prompt, ...groups]),
+  Command.withSubcommands([prompt, ...groupsOf(false)]),
   (command) => Command.provide(command, (input) => connections(input)),
   (command) => Command.provideEffectDiscard(command, (input) => checkRootFlags(input)),
   Command.provideEffectDiscard(Shell.use(({ mustFinish }) => mustFinish))
