@@ -34,3 +34,16 @@ test("insecure reaches the node, but is not among the flags that a process of 0.
     "comes from insecure"
   )
 })
+
+test("a program's node refuses a security variable that it would ignore", () => {
+  const cluster = { host: "127.0.0.1", peers: "127.0.0.1" }
+  const variables = { REEFKV_SECURITY_RIGHTS_PATH: "rights.toml", REEFKV_SECURITY_INSECURE: "true" }
+  Object.assign(process.env, variables)
+  try {
+    expect(() => nodeFlags("app.db", cluster)).toThrow("REEFKV_SECURITY_RIGHTS_PATH would be ignored")
+    const settings = { "security.rights-path": variables.REEFKV_SECURITY_RIGHTS_PATH }
+    expect(nodeFlags("app.db", { ...cluster, settings })).toMatchObject(settings)
+  } finally {
+    for (const name of Object.keys(variables)) delete process.env[name]
+  }
+})

@@ -2,6 +2,7 @@
 import { resolve } from "node:path"
 import { checkOptions, wrongPemText } from "@reefkv/client/internal"
 import { errorIn } from "@reefkv/database/internal"
+import { isDenied } from "@reefkv/disk/internal"
 import { shown } from "@reefkv/format"
 import { unprotectedAddress, unprotectedText } from "@reefkv/wire/internal"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
@@ -88,6 +89,28 @@ export const withEngine = (flags: NodeFlags, engine: unknown): NodeFlags => {
   return { ...flags, "storage.engine": engine.startsWith(".") ? resolve(engine) : engine }
 }
 
+/** Deno hides the environment without `--allow-env`, which a cluster does not need. */
+const variableNames = (): ReadonlyArray<string> => {
+  try {
+    return Object.keys(process.env)
+  } catch (cause) {
+    if (isDenied(cause)) return []
+    throw cause
+  }
+}
+
+/**
+ * A program's node reads no settings from the environment. So a security variable is refused unless an option sets the
+ * same key. The variable of `security.insecure` is accepted, because the node is no less safe without it.
+ */
+const refuseSecurityVariables = (flags: NodeFlags): void => {
+  for (const variable of variableNames()) {
+    const key = /^REEFKV_SECURITY_(.+)/.exec(variable)?.[1]?.toLowerCase().replaceAll("_", "-")
+    if (key === undefined || key === "insecure" || `security.${key}` in flags) continue
+    throw invalid(`${variable} would be ignored. Pass its value in the option tls or settings, or unset the variable`)
+  }
+}
+
 /** Converts the options to flags. Throws KvError for invalid options. */
 export const nodeFlags = (
   directory: string | undefined,
@@ -142,5 +165,6 @@ export const nodeFlags = (
     if (name in historyFlags(historyMs))
       throw invalid(`settings: ${name} conflicts with the option historyMs. Remove one of them`)
   }
+  refuseSecurityVariables(flags)
   return flags
 }
