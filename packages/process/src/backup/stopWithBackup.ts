@@ -20,6 +20,8 @@ const { StopStep } = backuppb
 /** The notes are repeated at this interval until the process has ended. It is well below `stopNoteMs`. */
 const repeatEveryMs = 1_000
 const retryMs = 100
+/** Each question opens a connection to every store. With TLS, more of them would take the CPU from the upload. */
+const askForSealEveryMs = 500
 
 export interface KnownStore {
   readonly id: number
@@ -138,7 +140,7 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     Effect.retry(Schedule.spaced(retryMs))
   )
   const sealedByOther = Effect.gen(function* () {
-    for (; ; yield* Effect.sleep(retryMs)) {
+    for (; ; yield* Effect.sleep(askForSealEveryMs)) {
       const answers = answering(yield* noteAll(cluster, cluster.lastStores(), StopStep.Ask))
       if (answers.length === 0 || !answers.every(isSealed)) continue
       // Keep the stores sealed until this process has ended too.

@@ -16,7 +16,7 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
   const ids = Array.from({ length: size }, (_, i) => i + 1)
   const stores = ids.map((id) => ({ id, address: `store${id}`, nodeAddress: `node${id}` }))
   const up = new Map()
-  const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, hasArchive: true, old: 0 }
+  const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, notes: 0, hasArchive: true, old: 0 }
   const hasQuorum = (some) => 2 * some.filter((id) => up.has(id)).length > some.length
   const ofLeader = (value) => Effect.suspend(() => (hasQuorum(ids) ? Effect.sync(value) : Effect.fail("no leader")))
   const leaderOf = (voters) => voters.findLast((id) => up.has(id))
@@ -37,6 +37,7 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
     note: (store, step, stopId = 0) =>
       Effect.delay(
         Effect.suspend(() => {
+          seen.notes++
           if (!up.has(store.id)) return Effect.succeed("silent")
           return store.id === seen.old
             ? Effect.succeed("old")
@@ -181,5 +182,16 @@ test(
     yield* Effect.sleep(6_000)
     yield* note({ node: "a", step: backuppb.StopStep.StopAll })
     expect(yield* note({ node: "a", step: backuppb.StopStep.Seal, stopId })).toMatchObject({ isSealed: false })
+  })
+)
+
+test(
+  "a node that waits for a seal calls each store at most twice a second, because each call costs a TLS handshake",
+  onVirtualTime(function* () {
+    const { kill, seen, stop } = yield* makeCluster(3)
+    yield* Effect.forEach([1, 2], kill)
+    seen.notes = 0
+    expect(yield* stop(3)).toBe("no leader")
+    expect(seen.notes).toBeLessThanOrEqual(3 * 2 * 10)
   })
 )
