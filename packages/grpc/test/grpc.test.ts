@@ -15,6 +15,8 @@ import {
   makeGrpcChannel,
   makeGrpcServer,
   makeHealth,
+  makeTokenSource,
+  Security,
   unary
 } from "../src/index.ts"
 
@@ -37,6 +39,19 @@ test("a channel announces its release in the user agent, before the name of grpc
       const { channel } = yield* serve([echo])
       const { error } = yield* channel.unary(Tikv.methods.RawGet, kvrpcpb.RawGetRequest.create())
       expect(error).toStartWith(`reefkv/${version} grpc-node-js/`)
+    })
+  ))
+
+test("a channel without TLS does not send its token", () =>
+  run(
+    Effect.gen(function* () {
+      const echo = unary(Tikv.methods.RawGet, (_, reply, call) =>
+        reply.send(kvrpcpb.RawGetResponse.create({ error: call.metadata("authorization") ?? "no token" }))
+      )
+      const security = { tls: undefined, token: yield* makeTokenSource("secret") }
+      const { channel } = yield* Effect.provideService(serve([echo]), Security, security)
+      const { error } = yield* channel.unary(Tikv.methods.RawGet, kvrpcpb.RawGetRequest.create())
+      expect(error).toBe("no token")
     })
   ))
 
