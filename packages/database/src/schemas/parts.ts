@@ -44,6 +44,21 @@ export const mayTransform: (schema: Schema) => boolean = memoized(
   (schema) => !isUnchecked(schema) && mayHave(partOf(schema), (one) => Boolean(one.hasTransform || one.mayAdd))
 )
 
+/** A value can fit several members of such a union, and the first of them strips the fields of the others. */
+const isUntaggedUnion = ({ members = [] }: Part): boolean => {
+  const objects = members.map((member) => member().fields).filter((fields) => fields !== undefined)
+  const isTag = (tag: string) =>
+    objects.every((fields) => fields.some(({ name, part }) => name === tag && part().literals !== undefined))
+  return objects.length > 1 && !objects[0]?.some(({ name }) => isTag(name))
+}
+
+/** False if the schema is known to keep each declared field of a value that it accepts. */
+export const mayChangeFields: (schema: Schema) => boolean = memoized(
+  (schema) =>
+    mayTransform(schema) ||
+    (!isUnchecked(schema) && mayHave(partOf(schema), (one) => one.isCoercing === true || isUntaggedUnion(one)))
+)
+
 /**
  * Returns whether a callback of the program may get the whole input, either in the schema itself, or in a part that the
  * schema wraps or has as a union member. That is possible in:

@@ -8,8 +8,9 @@ import { deepCopyOf, takenCopyOf } from "./copies.ts"
 import { differenceOf, differencesOf } from "./differenceOf.ts"
 import { hasNearTime, isBetween } from "./generated.ts"
 import { partAt } from "./leaves.ts"
+import { idOf } from "./matchElements.ts"
 import { outputFor, type Schema } from "./Part.ts"
-import { mayTransform } from "./parts.ts"
+import { mayChangeFields } from "./parts.ts"
 import { outlineAt, valueAt, without } from "./paths.ts"
 import { rewritten } from "./rewritten.ts"
 import { awaited, type Steps } from "./steps.ts"
@@ -28,7 +29,7 @@ export function* rewrittenInPart(
   details: CollectionErrorDetails,
   touched: ReadonlyArray<string> = []
 ): Steps<unknown> {
-  if (!mayTransform(schema)) return yield* rewritten(schema, stored, change, details)
+  if (!mayChangeFields(schema)) return yield* rewritten(schema, stored, change, details)
   let before: unknown
   let given: unknown
   const watched = (visible: unknown) => {
@@ -46,7 +47,7 @@ export function* rewrittenInPart(
 
 /** Returns the path of a field that the schema would change in this stored value, if there is one. */
 export function* unsettledPathOf(schema: Schema, visible: unknown): Steps<Path | undefined> {
-  const output = mayTransform(schema) ? yield* awaited(outputFor(schema, deepCopyOf(visible))) : undefined
+  const output = mayChangeFields(schema) ? yield* awaited(outputFor(schema, deepCopyOf(visible))) : undefined
   return output === undefined ? undefined : yield* changedPathOf(schema, visible, visible, output, [])
 }
 
@@ -94,7 +95,9 @@ function* changedPathOf(
 const storedPathOf = (stored: unknown, given: unknown, [step, ...rest]: Path): Path | undefined => {
   if (step === undefined) return differenceOf(stored, given) ? undefined : []
   const part = partAt(given, step)
-  const moved = Array.isArray(stored) ? stored.findIndex((one) => !differenceOf(one, part)) : -1
+  const id = idOf(part)
+  const isSame = (one: unknown) => (id === undefined ? !differenceOf(one, part) : idOf(one) === id)
+  const moved = Array.isArray(stored) && !isSame(partAt(stored, step)) ? stored.findIndex(isSame) : -1
   const at = moved < 0 ? step : String(moved)
   const inner = storedPathOf(partAt(stored, at), part, rest)
   return inner && [at, ...inner]

@@ -150,6 +150,29 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     expect(await raw().get(1)).toEqual({ name: "a", size: 500, count: 2, total: 1_000 })
   })
 
+  test("a patch computes no field from a missing one", async () => {
+    await raw().put(1, { name: "a", count: 1, total: 5 })
+    const table = tableOf(computing({ count: number, price: number }, (row) => ({ total: row.count * row.price })))
+    await expect(table.patch(1, { count: 2 })).rejects.toThrow("price")
+    expect(await raw().get(1)).toEqual({ name: "a", count: 1, total: 5 })
+    expect(await table.patch(1, { price: 7 })).toMatchObject({ total: 7 })
+    await raw().put(2, { name: "a" })
+    expect(await tableOf(computing({ price: number }, () => ({ at: tick() }))).patch(2, { name: "b" })).toEqual({
+      name: "b",
+      at: expect.any(Number)
+    })
+  })
+
+  test("a patch stores no NaN that a migration has made, even if the field's type is not stated", async () => {
+    await raw().put(1, { name: "a", price: "4,50" })
+    const price = atMost100[name]
+    const migrations = [(row) => ({ ...row, price: Number(row.price) })]
+    for (const value of [rowWith({ price: optional(price) }), computing({ price }, () => ({ isNew: true }))]) {
+      await expect(tableOf(value, { migrations }).patch(1, { name: "b" })).rejects.toThrow("after the migrations, price")
+    }
+    expect(await tableOf(rowWith({ price }), { migrations }).patch(1, { price: 5 })).toEqual({ name: "a", price: 5 })
+  })
+
   test("a write stores no broken result of a migration, unless it corrects the field", async () => {
     await raw().putMany([1, 2].map((id) => [id, { name: "a", price: "4,50" }]))
     const migrating = (parse) =>
@@ -176,6 +199,77 @@ test("brands, coercion, fallbacks, sorting and a default that zod does not valid
   expect(await table.patch(1, { size: 0 })).toEqual(row)
   const changed = await table.update(1, (old) => ({ ...old, email: "a@example.org", tags: [...old.tags, "a"] }))
   expect(changed.tags).toEqual(["a", "b", "c"])
+})
+
+const doubled = (row) => ({ ...row, total: row.count * 2 })
+test.each([
+  ["zod", z.strictObject({ count: z.number() }).transform(doubled)],
+  ["zod3", z3.strictObject({ count: z3.number() }).transform(doubled)],
+  ["valibot", v.pipe(v.strictObject({ count: v.number() }), v.transform(doubled))],
+  ["arktype", type({ "+": "reject", count: "number" }).pipe(doubled)]
+])("a strict object may compute a field: %s", async (_, value) => {
+  const table = tableOf(value)
+  await raw().put(1, { count: 1, plan: "paid" })
+  for (const key of [1, 2]) {
+    await table.put(key, { count: 2 })
+    expect(await table.update(key, (row) => ({ ...row, count: row.count + 1 }))).toEqual({ count: 3, total: 6 })
+  }
+  expect(await raw().get(1)).toEqual({ count: 3, total: 6, plan: "paid" })
+  await expect(table.put(3, { count: 1, typo: 1 })).rejects.toThrow("typo")
+})
+
+test("the defaults inside a default of zod 4 are stored", async () => {
+  const inner = { theme: z.string().default("dark"), id: z.string().default(() => crypto.randomUUID()) }
+  const table = tableOf(z.object({ name: z.string().trim(), settings: z.object(inner).default({}) }))
+  await table.put(1, { name: " a" })
+  expect(await raw().get(1)).toEqual({ name: "a", settings: { theme: "dark", id: expect.any(String) } })
+  const converting = tableOf(
+    z.object({
+      cents: z
+        .number()
+        .transform((euros) => euros * 100)
+        .default(5)
+    })
+  )
+  await expect(converting.put(2, {})).rejects.toThrow("cents: the schema changes its own output")
+})
+
+test.each([
+  ["zod", z.coerce.boolean()],
+  ["zod3", z3.coerce.boolean()]
+])("a coercion replaces no stored value: %s", async (name, isAdmin) => {
+  await raw().put(1, { name: "a", isAdmin: "false" })
+  const lib = name === "zod" ? z : z3
+  const value = lib.object({ name: lib.string(), isAdmin })
+  await expect(tableOf(value).patch(1, { name: "b" })).rejects.toMatchObject(untouched("isAdmin"))
+  expect((await db.checkIndexes(define(value))).examples).toMatchObject([{ type: "invalid", field: "isAdmin" }])
+  await tableOf(value).patch(1, { isAdmin: 0 })
+  expect(await tableOf(value).patch(1, { name: "b" })).toEqual({ name: "b", isAdmin: false })
+})
+
+const [card, limited] = [{ card: "x" }, { card: "x", limit: 500 }]
+test.each([
+  ["zod", z.union([z.object({ card: z.string(), limit: atMost100.zod }), z.object({ card: z.string() })])],
+  ["zod3", z3.union([z3.object({ card: z3.string(), limit: atMost100.zod3 }), z3.object({ card: z3.string() })])],
+  ["valibot", v.union([v.object({ card: v.string(), limit: atMost100.valibot }), v.object({ card: v.string() })])],
+  ["Effect", S.Union([S.Struct({ card: S.String, limit: atMost100.Effect }), S.Struct({ card: S.String })])]
+])("another member of a union without a tag strips no stored field: %s", async (name, pay) => {
+  const { object, standard, string } = libraries[name]
+  const table = tableOf(standard(object({ name: string, pay })))
+  await raw().put(1, { name: "a", pay: limited })
+  await expect(table.update(1, (row) => ({ ...row, name: "b" }))).rejects.toMatchObject(untouched("pay.limit"))
+  await table.update(1, (row) => ({ ...row, pay: card }))
+  expect(await table.patch(1, { name: "b" })).toEqual({ name: "b", pay: card })
+})
+
+test("an element with an id keeps its untouched fields when it moves and changes", async () => {
+  const lines = ["a", "B"].map((code, id) => ({ id, code, count: 1 }))
+  await raw().put(1, { lines })
+  const line = z.object({ id: z.number(), code: z.string().toLowerCase(), count: z.number() })
+  const table = tableOf(z.object({ lines: z.array(line) }))
+  const keepLast = (fields) => table.update(1, (row) => ({ lines: [{ ...row.lines[1], ...fields }] }))
+  await expect(keepLast({ count: 2 })).rejects.toMatchObject(untouched("lines.0.code"))
+  expect(await keepLast({ code: "C" })).toEqual({ lines: [{ id: 1, code: "c", count: 1 }] })
 })
 
 test("a fallback replaces no stored value", async () => {

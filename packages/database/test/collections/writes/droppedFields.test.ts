@@ -297,6 +297,17 @@ test("the result of onWrite keeps the row's fields, and is refused if it lacks a
   expect(await patch((value) => ({ ...value, ...moved }))).toBe("address.country")
 })
 
+test("the result of onWrite keeps the hidden fields of a row that moves", async () => {
+  await raw().put([1], { ...ada, plan: "paid" })
+  const table = tableOf(user, { onWrite: ({ address, name }) => ({ name, address }) })
+  const row = await table.get(1)
+  await raw().put([1], { ...ada, plan: "free" })
+  await table.put([1], row)
+  await table.insert([2], row)
+  await table.upsert([3], () => row)
+  expect(await raw().list().values()).toEqual(Array(3).fill({ ...ada, plan: "paid" }))
+})
+
 test("onWrite may remove input that a loose schema passes on", async () => {
   await raw().put([1], { name: "Ada", plan: "paid" })
   const table = tableOf(type({ name: "string" }), { onWrite: ({ password: _, ...value }) => value })
