@@ -165,7 +165,7 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
 
   test("a patch stores no NaN that a migration has made, even if the field's type is not stated", async () => {
     await raw().put(1, { name: "a", price: "4,50" })
-    const price = atMost100[name]
+    const price = name === "Effect" ? S.Finite : number
     const migrations = [(row) => ({ ...row, price: Number(row.price) })]
     for (const value of [rowWith({ price: optional(price) }), computing({ price }, () => ({ isNew: true }))]) {
       await expect(tableOf(value, { migrations }).patch(1, { name: "b" })).rejects.toThrow("after the migrations, price")

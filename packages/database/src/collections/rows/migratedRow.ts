@@ -4,7 +4,11 @@
  */
 import { decodeValue, eachElement, join, type Row, rowsOf, stepsOf, unpackKey } from "@reefkv/format/internal"
 import { isEqual } from "../../schemas/compare.ts"
+import { deepCopyOf } from "../../schemas/copies.ts"
 import { differenceOf } from "../../schemas/differenceOf.ts"
+import { objectsIn, partsOf } from "../../schemas/leaves.ts"
+import { pathOf, tried } from "../../schemas/Part.ts"
+import { valueAt } from "../../schemas/paths.ts"
 import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
 import { migrated } from "../../schemas/upgraded.ts"
 import { inDoubt } from "../../schemas/validated.ts"
@@ -70,6 +74,7 @@ export const refuseStillBroken = async (
   row: Row,
   next: unknown
 ): Promise<void> => {
+  await refuseNotANumber(definition, packed, row, next)
   const left = typeMismatchesIn(definition.schema, next)
   if (left.length === 0) return
   const { broken } = await migratedRow(definition, packed, row)
@@ -78,6 +83,16 @@ export const refuseStillBroken = async (
     packed,
     broken.filter(({ path }) => left.some((one) => isEqual(one.path, path)))
   )
+}
+
+const hasNaN = (value: unknown): boolean => [...objectsIn(value)].some((one) => partsOf(one).some(Number.isNaN))
+
+/** A patch skips untouched fields, so it would store a migration's NaN in a field that is optional or transformed. */
+const refuseNotANumber = async (definition: AnyCollection, packed: Uint8Array, row: Row, next: unknown) => {
+  if (!hasNaN(next) || hasNaN(decodeValue(row.encoded))) return
+  const paths = (await tried(definition.schema, deepCopyOf(next)))?.issues?.map(pathOf) ?? []
+  const path = paths.find((one) => Number.isNaN(valueAt(next, one)))
+  if (path !== undefined) refuseBroken(definition, packed, [{ path, expected: ["number"], found: "NaN" }])
 }
 
 /** Whether the broken field is a field of the index, or contains one, or is a part of one. */
