@@ -1,6 +1,7 @@
 /** What the users of a feed do once a store has answered it: docs/feed-history.md. */
 import { afterEach, expect, mock, test } from "bun:test"
 import { Effect } from "effect"
+import { watch } from "../../database/src/background/changes.ts"
 import { collection, queue, unchecked } from "../src/index.ts"
 import { interruptFeeds } from "./interruptFeeds.ts"
 import { virtualStore } from "./virtualStore.ts"
@@ -37,6 +38,31 @@ test("after a loss all watches fail, a live query runs again, and a consumer and
   expect((await rerun).value).toBe(2)
   await Promise.all([holding, waiting, live.return()])
 })
+
+test.each(["kept", "unknown"] as const)(
+  "live queries and waiters read again only after a doubt: %s",
+  async (verdict) => {
+    await using world = await virtualStore()
+    const interrupt = interruptFeeds()
+    let runs = 0
+    const live = world
+      .process()
+      .live(async (view) => (await view.in(users).get("ada")) ?? ++runs)
+      [Symbol.asyncIterator]()
+    await live.next()
+    void live.next()
+    // Consumers and locks wait by means of this function.
+    const [notices, ending] = [[], new AbortController()]
+    const lifetime = { clock: world.clock, signal: ending.signal }
+    const waiting = watch(world.store, { prefix: Buffer.from("a") }, lifetime, (notice) => notices.push(notice))
+    await world.clock.pause(1_000)
+    interrupt(verdict)
+    await world.clock.pause(3_000)
+    expect([runs, notices]).toEqual(verdict === "kept" ? [1, ["gap"]] : [2, ["gap", "gap"]])
+    ending.abort()
+    await Promise.all([waiting, live.return()])
+  }
+)
 
 test(
   "after a loss a backup begins a new base, or stops if the store lacks a commit that was sent",

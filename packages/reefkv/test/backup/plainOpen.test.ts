@@ -68,6 +68,8 @@ test.each([{ restoreIfEmpty: true }, { durable: true }])(
       await using script = await open(files.at("volume"), { onEvent() {} })
       expect(await script.in(orders).get(["first"])).toEqual(row)
       await expect(script.in(orders).put(["script"], row)).rejects.toMatchObject(refused("without that option backup"))
+      const swap = script.raw.compareAndSwap("script", undefined, "1")
+      await expect(swap).rejects.toMatchObject(refused("without that option backup"))
     }
     await expect(openIn(files, "volume")).rejects.toMatchObject(refused("another database has held the archive"))
     await write(openIn(files, "volume", handsOver), "third")
