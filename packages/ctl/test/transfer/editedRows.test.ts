@@ -6,7 +6,7 @@ import { collection, unchecked } from "../../../reefkv/src/index.ts"
 import { editedFieldsOf } from "../../src/transfer/convertedParts.ts"
 import { outlineIn } from "../../src/transfer/fieldTypes.ts"
 import { fromTagged } from "../../src/transfer/taggedJson.ts"
-import { anyProducts, keyedProducts, oldStock, products } from "./definitions.ts"
+import { anyProducts, keyedProducts, newStock, oldStock, products } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
 
 let files: Awaited<ReturnType<typeof openFiles>>
@@ -69,7 +69,8 @@ test("onWrite gets an edited row of an older version in its newest form, and an 
   const text = await files.exported("stock", { definition: `${definition}#oldStock` })
   const edits = [6, 7].map((n) => text.replace('"n":5', `"n":${n}`)).join("")
   expect(await files.imported("stock", edits, { ...jsonl, definition: `${definition}#newStock` })).toBe(2)
-  expect(await files.db.in(oldStock).get(1)).toEqual({ n: 7, before: 6 })
+  expect(await files.db.in(oldStock).get(1)).toEqual({ n: 7 })
+  expect(await files.db.in(newStock).get(1)).toEqual({ count: 7, before: 6 })
 })
 
 test("an import without the definition warns of an edited row", async () => {

@@ -19,9 +19,9 @@ const helpDocOf = async (command) => {
 const wordsOf = (text: string) => text.trim().split(/\s+/).sort()
 
 test.each([
-  ["store", storeCommand, 7],
-  ["scheduler", schedulerCommand, 6],
-  ["node", nodeCommand, 6]
+  ["store", storeCommand, 8],
+  ["scheduler", schedulerCommand, 7],
+  ["node", nodeCommand, 7]
 ])("the help of %s has its common flags first, fits the terminal and loses no word", async (_, command, common) => {
   const doc = await helpDocOf(command({}))
   const unwrapped = CliOutput.defaultFormatter({ colors: false }).formatHelpDoc(doc)

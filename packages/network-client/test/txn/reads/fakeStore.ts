@@ -152,6 +152,7 @@ export const start = ({
   }
 
   const routing = {
+    slot: {},
     pd,
     cache,
     codec: makeKeyCodec("V1", "txn"),
