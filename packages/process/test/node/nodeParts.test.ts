@@ -7,7 +7,12 @@ import { nodeParts } from "../../src/node/nodeParts.ts"
 const partsOf = (host: string, peers: string, entries: ReadonlyArray<string> = []) =>
   Effect.flatMap(
     decodeConfig(nodeKeys, {
-      flags: { "node.host": host, "node.peers": peers, "node.data-dir": "/d", "schedule.max-replicas": "5" }
+      flags: {
+        "node.host": host,
+        ...(peers && { "node.peers": peers }),
+        "node.data-dir": "/d",
+        "schedule.max-replicas": "5"
+      }
     }),
     (values) => nodeParts(values, entries)
   )
