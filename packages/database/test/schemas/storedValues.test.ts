@@ -168,7 +168,9 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     const price = name === "Effect" ? S.Finite : number
     const migrations = [(row) => ({ ...row, price: Number(row.price) })]
     for (const value of [rowWith({ price: optional(price) }), computing({ price }, () => ({ isNew: true }))]) {
-      await expect(tableOf(value, { migrations }).patch(1, { name: "b" })).rejects.toThrow("after the migrations, price")
+      await expect(tableOf(value, { migrations }).patch(1, { name: "b" })).rejects.toThrow(
+        "after the migrations, price"
+      )
     }
     expect(await tableOf(rowWith({ price }), { migrations }).patch(1, { price: 5 })).toEqual({ name: "a", price: 5 })
   })
@@ -299,4 +301,19 @@ test("a patch of a union's member skips its untouched fields, but not its tag", 
   const table = tableOf(z.discriminatedUnion("is", [dog.extend({ is: z.literal("cat") }), dog]))
   expect(await table.patch(1, { name: "b" })).toEqual({ is: "dog", size: 500, name: "b" })
   await expect(table.patch(1, { is: "cat" })).rejects.toThrow("size")
+})
+
+test("a counter is not taken for the clock", async () => {
+  let count = 0
+  const table = tableOf(z.object({ name: z.string() }).transform((row) => ({ ...row, serial: ++count })))
+  await expect(table.put(1, { name: "a" })).rejects.toThrow("serial: the schema changes its own output")
+})
+
+test("a row that becomes another member of a union keeps no undeclared field", async () => {
+  await raw().put(1, { is: "dog", tricks: 3 })
+  const table = tableOf(
+    z.discriminatedUnion("is", [z.object({ is: z.literal("cat") }), z.object({ is: z.literal("dog") })])
+  )
+  await table.put(1, { is: "cat" })
+  expect(await raw().get(1)).toEqual({ is: "cat" })
 })
