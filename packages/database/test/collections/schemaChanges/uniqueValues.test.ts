@@ -141,6 +141,54 @@ describe("during an upgrade", () => {
   })
 })
 
+describe("a migration that keeps all unique values needs no conversion", () => {
+  const unconverted = ({ converting }) => expect(converting).toBeUndefined()
+  const keeping = { up: (row) => row, keeps: ["b"] }
+
+  test("in an upgrade and a downgrade across two renames of one field", async () => {
+    await db.in(first).put(0, { a: "x" })
+    const migrations = [{ rename: { a: "b" } }, { rename: { b: "c" } }]
+    const third = rows({ value: z.object({ c: z.string() }), unique: ["c"], migrations })
+    const own = watched(async (now) => {
+      unconverted(now)
+      const table = world.process().in(third)
+      await table.insert(now.changes, { c: `${now.changes}` })
+      expect(await reasonOf(table.insert(-1, { c: "x" }))).toBe("taken")
+    })
+    await own.upgrade(third)
+    await own.downgrade(third, { migrations: 0 })
+    expect((await shape()).migrations).toBe(0)
+  })
+
+  test.each([
+    ["renamed", { rename: { a: "b" } }, { a: "x" }, ["a"]],
+    ["dropped", { drop: ["a"] }, { a: "y", b: "x" }, ["a", "b"]]
+  ])("beside the index of a field that was %s earlier", async (_, step, row, unique) => {
+    const after = (...later) => rows({ unique: ["b"], migrations: [step, ...later] })
+    await db.in(rows({ unique })).put(1, row)
+    await db.upgrade(after())
+    await watched(unconverted).upgrade(after({ ...keeping, down: keeping.up }))
+    const table = db.in(after(keeping, keeping))
+    await table.insert(2, { b: "y" })
+    expect(await reasonOf(table.insert(3, { b: "x" }))).toBe("taken")
+  })
+
+  test("unless it declares the old name again", async () => {
+    await db.in(first).put(1, { a: "x" })
+    await db.upgrade(renamed)
+    const again = rows({ unique: ["a", "b"], migrations: [...renamed.migrations, keeping] })
+    await expect(db.in(again).delete(1)).rejects.toThrow("a is unique, but migration 2 may change it")
+  })
+
+  test("if a rename is upgraded before a migration without down", async () => {
+    await db.in(first).put(1, { a: "x" })
+    const table = db.in(rows({ unique: ["b"], migrations: [...renamed.migrations, keeping] }))
+    await expect(table.delete(1)).rejects.toThrow("Deploy the rename alone")
+    await db.upgrade(renamed)
+    expect(await table.delete(1)).toBe(true)
+  })
+})
+
 describe("the dry run of an upgrade refuses, before the older program is locked out,", () => {
   test("duplicates in a new unique index on a field that the migration keeps", async () => {
     await db.in(rows()).putMany([1, 2].map((id) => [id, { a: id, c: 0 }]))
