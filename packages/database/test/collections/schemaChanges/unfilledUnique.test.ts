@@ -47,6 +47,13 @@ describe("with the leases of a cluster", () => {
     expect(await reasonOf(table.create({ code: 3 }))).toBe("taken")
   })
 
+  test("a write does not wait for the plain indexes of an earlier deploy", async () => {
+    const index = ["p", "q", "r"]
+    await db.in(users({ index })).create({})
+    const table = start().in(users({ unique: ["mail"], index }))
+    expect(await reasonOf(table.create({ mail: "new" }))).toBe("done")
+  })
+
   test("a write waits until a new default of the field is stored", async () => {
     await db.in(newer).create({})
     await db.indexed(newer)
