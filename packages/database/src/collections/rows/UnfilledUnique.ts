@@ -80,6 +80,9 @@ export class UnfilledUnique {
         if (fresh.length > 0) {
           if (isDroppedIn(stored, { field: index.field, unique: true }))
             throw refused(definition, index, "its unique index was dropped. Remove it from unique, or call db.indexed")
+          // Only a stopped conversion checks a definition without unique fields, whose writes never wait.
+          if (definition.unique.length === 0)
+            throw refused(definition, index, "a conversion has stopped. Declare the field unique to correct the rows")
           if (refusal === undefined || !(await rows.isCorrection(index, packed, gone, fresh))) {
             if (refusal !== undefined && this.clock.nowMs() < refusal.untilMs) {
               const cause = `the stored rows do not fit the declared indexes (${refusal.error.message}). Correct or delete those rows, and call db.indexed`

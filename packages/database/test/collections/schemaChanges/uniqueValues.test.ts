@@ -84,6 +84,32 @@ describe("during an upgrade", () => {
     expect(outcomes).toEqual(new Set(["taken", "other-shape"]))
   })
 
+  test("a program that omits the renamed index cannot repeat a value, nor in the downgrade", async () => {
+    await db.in(first).put(0, { a: "x" })
+    const omitting = rows({ migrations: renamed.migrations })
+    const outcomes = new Set()
+    const own = watched(async ({ changes }) => {
+      const table = world.process().in(omitting)
+      await table.insert(changes, { b: changes })
+      outcomes.add(await reasonOf(table.insert(-changes, { b: "x" })))
+    })
+    await own.upgrade(renamed)
+    await own.downgrade(renamed, { migrations: 0 })
+    expect(outcomes).toEqual(new Set(["taken"]))
+  })
+
+  test("a value that moves out of a kept object is not repeated", async () => {
+    await db.in(rows({ unique: ["p.a"] })).put(0, { p: { a: "x" } })
+    const up = (row) => ({ ...row, b: row.p.a })
+    const down = ({ p }) => ({ p })
+    const newer = rows({ unique: ["b"], migrations: [{ up, down, keeps: ["p"], renames: { "p.a": "b" } }] })
+    const outcomes = new Set()
+    const insert = async () => outcomes.add(await reasonOf(world.process().in(newer).insert(1, { b: "x" })))
+    await reasonOf(watched(insert).upgrade(newer))
+    expect(outcomes).not.toContain("done")
+    expect(await db.in(newer).getBy("b", "x")).toEqual([[0], { p: { a: "x" }, b: "x" }])
+  })
+
   test("a value is not looked up in the index of another field that has it too", async () => {
     await db.in(rows({ unique: ["a", "c"] })).put(1, { a: "login", c: "x" })
     const both = [rename("a", "b"), rename("c", "d")]
@@ -545,6 +571,16 @@ describe("a migration that may change a unique value", () => {
     await db.upgrade(newer)
     expect(await shape()).toMatchObject({ unique: ["a"], adding: [], migrations: 1 })
     expect(await db.checkIndexes(newer)).toMatchObject({ entries: 10, faults: 0 })
+  })
+
+  test("that has stopped admits no duplicate from a program that omits the index", async () => {
+    await db.in(first).putMany(["X", "x", "Y"].map((a, id) => [id, { a }]))
+    await updateShape(world.store, "rows", () => ({ migrations: 1, upgradingFrom: 0, converting: "running" }))
+    expect(await reasonOf(db.indexed(plain))).toBe("taken")
+    const table = world.process().in(rows({ migrations: plain.migrations }))
+    expect(await reasonOf(table.insert(9, { a: "y" }))).toBe("other-shape")
+    await table.delete(0)
+    await db.indexed(plain)
   })
 
   test("that release 0.13 has begun stops at bad rows, and admits only their corrections", async () => {
