@@ -93,10 +93,15 @@ export class RawChanges {
 
   /**
    * Call it when the log has a new base. A part that was only compared with the old base must be compared again: the new
-   * base may have read a value that was changed back before the comparison. Call it again after a pass that has overlapped the change.
+   * base may have read a value that was changed back before the comparison. For the same reason, a part keeps its checksum
+   * only if the new base has that checksum too. Call it again after a pass that has overlapped the change.
    */
-  onBase(): void {
-    this.parts = this.parts.map((part) => (part.isComparedBesideBase ? { start: part.start, end: part.end } : part))
+  onBase({ files }: Manifest): void {
+    const checksums = new Map(files.flatMap((file) => (file.kind === "raw" ? [[idOf(file), file.crc32] as const] : [])))
+    this.parts = this.parts.map((part) => {
+      if (part.isComparedBesideBase) return { start: part.start, end: part.end }
+      return part.crc32 === checksums.get(idOf(part)) ? part : { ...part, crc32: undefined }
+    })
   }
 
   forgetMarks(): void {
@@ -128,17 +133,18 @@ export class RawChanges {
         this.hasKeys ||= count > 0
         return count === 0 ? Effect.void : output.add({ kind, items: bytes })
       }
-      const unknown = new Map<Part, "differs" | "same">()
+      const unknown = new Map<number, "differs" | "same">()
       for (const [i, part] of parts.entries()) {
         if (part.mark !== undefined && !isWanted(part.mark.region)) continue
         const found = yield* this.sendKnown(part, (chunk) => send("raw", chunk))
         parts[i] = found.part
-        if (found.comparison !== undefined) unknown.set(found.part, found.comparison)
+        if (found.comparison !== undefined) unknown.set(i, found.comparison)
       }
-      // Compare neighbors together, because each comparison reads the log since the base.
+      // Compare neighbors together, because each comparison reads the log since the base. The other column families come
+      // last, because the new marks cover their writes too.
       for (const { data, isDue } of [
-        ...endpoint.data.families.map((data) => ({ data, isDue: (part: Part) => unknown.has(part) })),
-        { data: this.data, isDue: (part: Part) => unknown.get(part) === "differs" }
+        { data: this.data, isDue: (i: number) => unknown.get(i) === "differs" },
+        ...endpoint.data.families.map((data) => ({ data, isDue: (i: number) => unknown.has(i) }))
       ]) {
         for (const [first, end] of runsOf(parts, isDue)) {
           const run = parts.slice(first, end)
@@ -221,11 +227,11 @@ export class RawChanges {
   }
 }
 
-/** Returns the start and end index of each run of consecutive parts that `isDue` accepts. */
-const runsOf = (parts: ReadonlyArray<Part>, isDue: (part: Part) => boolean): ReadonlyArray<[number, number]> => {
+/** Returns the start and end index of each run of consecutive parts whose indexes `isDue` accepts. */
+const runsOf = (parts: ReadonlyArray<Part>, isDue: (i: number) => boolean): ReadonlyArray<[number, number]> => {
   const runs: Array<[number, number]> = []
-  for (const [i, part] of parts.entries()) {
-    if (!isDue(part)) continue
+  for (const i of parts.keys()) {
+    if (!isDue(i)) continue
     const last = runs.at(-1)
     if (last?.[1] === i) last[1]++
     else runs.push([i, i + 1])

@@ -51,8 +51,8 @@ export class RawSchedule {
   private beganMs = Number.NEGATIVE_INFINITY
   private pollAtMs = 0
   private savedMs = Number.NEGATIVE_INFINITY
-  /** Counts the new bases, so that a pass notices if its base was replaced. */
-  private bases = 0
+  /** That of the newest base. A pass notices by it that its base was replaced. */
+  private manifest: Manifest | undefined
 
   constructor(parts: WriterParts, log: LogAppender, feed: CommitFeed, onDamagedArchive: () => void) {
     this.parts = parts
@@ -74,11 +74,11 @@ export class RawSchedule {
   readonly onBase = Effect.fnUntraced({ self: this }, function* (base: BaseEntry, manifest: Manifest) {
     const { data } = this
     if (data === undefined) return
-    this.bases++
+    this.manifest = manifest
     this.needsAll = true
     this.sentTs = 0n
     this.savedMs = Number.NEGATIVE_INFINITY
-    if (this.changes !== undefined) return this.changes.onBase()
+    if (this.changes !== undefined) return this.changes.onBase(manifest)
     const changes = new RawChanges(this.parts, this.log, data)
     yield* this.parts.state.retrying("log", changes.begin(base, manifest), isFinal)
     this.changes = changes
@@ -160,9 +160,10 @@ export class RawSchedule {
     { self: this },
     function* (changes: RawChanges, ts: bigint, base: BaseEntry | undefined) {
       const { state } = this.parts
-      const { bases } = this
+      const { manifest } = this
+      const hasNewBase = (): boolean => this.manifest !== manifest
       // Wait for the base that replaces a damaged one.
-      if (base === undefined) return yield* state.waitUntil(() => this.bases > bases, Number.POSITIVE_INFINITY)
+      if (base === undefined) return yield* state.waitUntil(hasNewBase, Number.POSITIVE_INFINITY)
       const { intervalMs = backupIntervalMs.default } = state.options
       const [beganMs, beganAtMs] = [state.monotonicMs(), state.nowMs()]
       const isAll = this.needsAll || this.isFlushWaiting
@@ -190,15 +191,15 @@ export class RawSchedule {
       const isWanted = (region: number): boolean => isAll || written.has(region) || (polls && this.isSilent(region))
       const work = Effect.gen({ self: this }, function* () {
         yield* changes.pass(base, isWanted, { add, drain })
-        if (this.bases > bases) return
+        if (hasNewBase()) return
         if (this.isFlushWaiting || beganMs - this.savedMs >= saveEveryMs) {
           yield* changes.save(base)
           this.savedMs = beganMs
         }
-        if (isAll && this.bases === bases) this.sentTs = ts
+        if (isAll && !hasNewBase()) this.sentTs = ts
       })
       const result = yield* Effect.result(work)
-      if (this.bases > bases) changes.onBase()
+      if (hasNewBase() && this.manifest !== undefined) changes.onBase(this.manifest)
       if (result._tag === "Failure") return yield* Effect.andThen(drain, this.onFailure(result.failure, beganAtMs))
       this.failures = 0
       this.hasSilent = changes.regions.some(this.isSilent)

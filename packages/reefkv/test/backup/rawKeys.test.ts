@@ -1,8 +1,19 @@
 /** Raw writes reach the log as soon as commits do, and what they cost does not depend on the unchanged raw keys. */
 import { expect, test } from "bun:test"
-import { readTimeline, restoreAt, verifyArchive } from "@reefkv/backup/internal"
+import { readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup/internal"
 import { Effect, Stream } from "effect"
-import { baseFolders, dayMs, gated, inWorld, moment, namesIn, openStore, startWriter, viewOf } from "../writerWorld.ts"
+import {
+  baseFolders,
+  dayMs,
+  gated,
+  inWorld,
+  moment,
+  namesIn,
+  openStore,
+  startWriter,
+  until,
+  viewOf
+} from "../writerWorld.ts"
 
 const entriesOf = ({ raw }) =>
   Effect.map(Stream.runCollect(raw.scan()), (all) =>
@@ -218,5 +229,56 @@ test(
     expect((yield* readTimeline(archive)).bases).toHaveLength(2)
     expect([namesIn(archive, "merged/").at(-1), namesIn(archive, "log/").at(-1)].map(formatOf)).toEqual(["3", "3"])
     expect(yield* rawKeysIn(archive)).toEqual(["after=419", "before=1", "during=1"])
+  })
+)
+
+test(
+  "a value that is changed back after a new base has read it reaches the archive, also from a store without lists",
+  inWorld(function* ({ archive, block, store: plain }) {
+    const store = watched(plain, { isOld: true })
+    let isSlow = false
+    const slow = gated(archive, (name) => isSlow && name.endsWith("manifest.json"))
+    // With this interval, the writer does not poll while the base is written.
+    const writer = yield* runWriter(store.endpoint, slow, { keepMs: dayMs, intervalMs: 3_600_000, baseEveryMs: 60_000 })
+    yield* store.raw.put("r", "usual")
+    yield* Effect.andThen(writer.flush, store.write({ row: "1" }))
+    yield* writer.flush
+    yield* store.raw.put("r", "brief")
+    isSlow = true
+    block(60_000)
+    yield* until("the base has read the keys", () => slow.waiting.length > 0)
+    yield* store.raw.put("r", "usual")
+    yield* Effect.andThen(slow.latch.open, Effect.sleep(1_000))
+    yield* writer.flush
+    expect([baseFolders(archive), yield* rawKeysIn(archive)]).toEqual([2, ["r=usual"]])
+  })
+)
+
+test(
+  "a write to another column family during a comparison is found by the next flush",
+  inWorld(function* ({ archive, store: plain }) {
+    const store = watched(plain, { isOld: true })
+    const locks = []
+    let onRead = Effect.void
+    const family = {
+      kind: "raw-lock",
+      pages: () => {
+        const pages = [[...locks]]
+        return Effect.suspend(() => (pages.length > 0 ? Effect.as(onRead, pages.pop()) : Effect.undefined))
+      }
+    }
+    const endpoint = { ...store.endpoint, data: { ...store.endpoint.data, families: [family] } }
+    const writer = yield* startWriter({ ...store, endpoint }, archive)
+    yield* writer.flush
+    // The write lands just after the family was read. Like any write, it advances the region's Raft log.
+    onRead = Effect.suspend(() => {
+      onRead = Effect.void
+      locks.push({ key: Buffer.from("lock"), value: Buffer.from("1"), expiresAt: 0 })
+      return store.raw.delete("absent")
+    })
+    yield* store.raw.put("r", "1")
+    yield* Effect.andThen(writer.flush, writer.flush)
+    const { leftOut } = yield* restoreAt(viewOf(archive), (yield* openStore()).endpoint, {})
+    expect([locks.length, leftOut]).toEqual([1, [expect.stringContaining("the column family lock")]])
   })
 )
