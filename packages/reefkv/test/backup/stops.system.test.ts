@@ -99,6 +99,21 @@ test(
 )
 
 test(
+  "a flush includes the first raw keys of a cluster with API version v1, which was empty when its writer started",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(1), programs.at("archive")]
+    await startNode(programs, peers, 0, ["--storage.api-version", "v1", "--backup.to", to])
+    await using db = await connect(peers, { onEvent() {} })
+    await awaitFlush(db)
+    await db.raw.put("key", "1")
+    await db.flushBackup()
+    expect(await missingIn(to, { raw: ["key"], txn: [] })).toEqual([])
+  },
+  timeoutMs
+)
+
+test(
   "close under load leaves every acknowledged write in the archive",
   async () => {
     await using programs = makePrograms()
