@@ -85,10 +85,9 @@ test.concurrent(
     await Promise.allSettled([cutOff.close()])
     await write(openIn(programs, "next", { key }), "second")
     const events = []
-    await write(
-      openIn(programs, "old", { key }, (event) => events.push(event)),
-      "third"
-    )
+    const again = await openIn(programs, "old", { key }, (event) => events.push(event))
+    await again.in(orders).put(["third"], row)
+    await expect(again.close()).rejects.toThrow("may lack acknowledged writes")
     const [, folder] = /restore (\S+) into/.exec(events.find(({ type }) => type === "backup-gap").message)
     for (const [from, expected] of [
       [folder, [row, row, undefined, undefined]],

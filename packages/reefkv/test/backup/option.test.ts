@@ -1,6 +1,6 @@
 /** The option `backup` of an embedded database, with an archive in a folder. */
 import { expect, test } from "bun:test"
-import { existsSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { readReports } from "@reefkv/backup/internal/reports"
 import { BackupAlarm } from "../../src/backup/BackupAlarm.ts"
 import { open } from "../../src/index.ts"
@@ -215,3 +215,54 @@ test("the event of a stalled backup is repeated every ten minutes, and a flappin
     `1300 ${current}`
   ])
 })
+
+test(
+  "a close includes the raw writes of a store whose files were put back",
+  async () => {
+    await using files = makePrograms()
+    const [directory, to] = [files.at("db"), files.at("archive")]
+    const putAll = async (key, count) => {
+      await using db = await open(directory, { backup: { to }, onEvent() {} })
+      for (let i = 0; i < count; i++) await db.raw.put(key, `${i}`)
+    }
+    await putAll("first", 1)
+    cpSync(`${directory}/store`, files.at("older"), { recursive: true })
+    await putAll("lost", 50)
+    rmSync(`${directory}/store`, { recursive: true })
+    cpSync(files.at("older"), `${directory}/store`, { recursive: true })
+    await putAll("last", 1)
+    await using copy = await open()
+    await copy.restore(to)
+    expect(await copy.raw.getString("last")).toBe("0")
+  },
+  timeoutMs
+)
+
+test(
+  "a holder that has dropped acknowledged writes after a takeover fails its flush and its close",
+  async () => {
+    await using files = makePrograms()
+    const [to, link] = [files.at("archive"), files.at("link")]
+    mkdirSync(to)
+    symlinkSync(to, link)
+    const events = []
+    const start = (name, archive, onEvent) =>
+      open(files.at(name), { backup: { to: archive, restoreIfEmpty: true }, onEvent })
+    const write = (db, key) => db.raw.transaction((tx) => tx.put(key, "1"))
+    const old = await start("old", link, (event) => events.push(event))
+    await write(old, "sent")
+    await old.flushBackup()
+    rmSync(link)
+    writeFileSync(link, "not a folder")
+    await write(old, "unsent")
+    await using next = await start("next", to, () => {})
+    await write(next, "other")
+    await next.flushBackup()
+    rmSync(link)
+    symlinkSync(to, link)
+    await eventOf(events, "backup-gap")
+    await expect(old.flushBackup()).rejects.toThrow("its changes of 1 key")
+    await expect(old.close()).rejects.toThrow("its changes of 1 key")
+  },
+  timeoutMs
+)

@@ -199,7 +199,9 @@ const sinceMark = (mark: backuppb.RegionMark | undefined, sinceTs: bigint, statu
   const isKnown =
     mark?.regionEpoch !== undefined &&
     status?.region.id === mark.regionId &&
-    sameEpoch(epochOf(status.region), mark.regionEpoch)
+    sameEpoch(epochOf(status.region), mark.regionEpoch) &&
+    // A mark beyond the log is from a history that this store lacks, as after its files were put back.
+    mark.index <= status.appliedIndex
   if (!isKnown) return { hasNoWrites: false, hasAllVersions: false }
   return {
     hasNoWrites: !mark.hasNewer && status.lastWriteIndex <= mark.index,
