@@ -244,6 +244,13 @@ describe("the dry run of an upgrade refuses, before the older program is locked 
 })
 
 describe("before an upgrade", () => {
+  test("a renamed field cannot gain a default, which the index on its old name lacks", async () => {
+    await db.in(first).put(1, {})
+    const value = z.object({ b: z.string().default("x") })
+    const table = db.in(rows({ value, unique: ["b"], migrations: renamed.migrations }))
+    await expect(table.insert(2, { b: "x" })).rejects.toThrow("its old name a has no complete unique index")
+  })
+
   test("a list's update can shift the values of a renamed field", async () => {
     await db.in(first).putMany([1, 2, 3].map((a) => [a, { a }]))
     expect(
