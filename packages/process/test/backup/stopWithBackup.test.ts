@@ -195,3 +195,19 @@ test(
     expect(seen.notes).toBeLessThanOrEqual(3 * 2 * 10)
   })
 )
+
+test(
+  "a store answers the note that stops its writes only when its running writes have ended",
+  onVirtualTime(function* () {
+    const gate = new WriteStop()
+    const running = []
+    const run = gate.guard((_command, _request, _deadlineMs, done) => running.push(done))
+    run({ method: RawPut }, {}, 0, () => {})
+    const note = yield* makeNodeStops(gate, Effect.void)
+    const answer = yield* Effect.forkChild(note({ node: "a", step: backuppb.StopStep.StopAll }))
+    yield* Effect.sleep(1_000)
+    expect(answer.pollUnsafe()).toBeUndefined()
+    running[0]("written")
+    expect(yield* Fiber.join(answer)).toMatchObject({ leaving: ["a"] })
+  })
+)

@@ -266,3 +266,19 @@ test(
   },
   timeoutMs
 )
+
+test(
+  "a close includes the raw writes of an earlier program without the option",
+  async () => {
+    await using files = makePrograms()
+    const backup = { to: files.at("archive") }
+    for (const [key, options] of Object.entries({ first: { backup }, plain: {}, last: { backup } })) {
+      await using db = await open(files.at("db"), { ...options, onEvent() {} })
+      await db.raw.put(key, "1")
+    }
+    await using copy = await open()
+    await copy.restore(backup.to)
+    expect(await Promise.all(["first", "plain", "last"].map((key) => copy.raw.getString(key)))).toEqual(["1", "1", "1"])
+  },
+  timeoutMs
+)
