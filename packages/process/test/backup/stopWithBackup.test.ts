@@ -174,6 +174,22 @@ test(
   })
 )
 
+test("a stopping store lets a transaction commit or expire, but not prolong its locks", () => {
+  const gate = new WriteStop()
+  const run = gate.guard((_command, _request, _deadlineMs, done) => done("run"))
+  const names = ["KvPrewrite", "KvTxnHeartBeat", "KvCommit", "KvCheckTxnStatus", "KvResolveLock"]
+  const admittedAt = (level) => {
+    gate.level = level
+    const admitted = []
+    for (const name of names) {
+      const command = { method: services.Tikv.methods[name], regionError: () => "refused" }
+      run(command, {}, 0, (reply) => reply === "run" && admitted.push(name))
+    }
+    return admitted
+  }
+  expect(["none", "new", "all"].map(admittedAt)).toEqual([names, names.slice(2), names.slice(3)])
+})
+
 test(
   "a store is not sealed by a node whose note has expired during the flush",
   onVirtualTime(function* () {

@@ -23,6 +23,8 @@ const writes: ReadonlySet<unknown> = new Set([
   methods.KvPrewrite,
   methods.KvFlush,
   methods.KvCommit,
+  // A transaction that has prewritten only some of its keys cannot commit. Its locks hold back the backup until they expire.
+  methods.KvTxnHeartBeat,
   methods.KvDeleteRange,
   methods.UnsafeDestroyRange
 ])
