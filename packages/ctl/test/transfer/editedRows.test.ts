@@ -64,6 +64,14 @@ describe.each(["csv", "jsonl"] as const)("%s", (format) => {
 
 const jsonl = { definition, overwrite: true }
 
+test("an edited row keeps its undeclared field if onWrite rebuilds the value", async () => {
+  const stored = files.db.in(collection("revised", { key: [Number], value: unchecked() }))
+  await stored.put(1, { revision: 5, plan: "paid" })
+  const text = await files.exported("revised", { definition })
+  expect(await files.imported("revised", text.replace("paid", "free"), jsonl)).toBe(1)
+  expect(await stored.get(1)).toEqual({ revision: 6, plan: "free" })
+})
+
 test("onWrite gets an edited row of an older version in its newest form, and an earlier row with the same key", async () => {
   await files.db.in(oldStock).put([1], { n: 5 })
   const text = await files.exported("stock", { definition: `${definition}#oldStock` })

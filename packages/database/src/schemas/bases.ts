@@ -14,6 +14,8 @@ export interface Source {
   readonly schema: Schema
   /** The name of the collection. It is undefined for queues, so all queues count as one source. */
   readonly name?: string
+  /** The `mapKey` of the row's stored key, if a read has returned the row. */
+  readonly storedKey?: string
 }
 
 export interface Base {

@@ -51,8 +51,17 @@ describe.each(
       (await users.join([{ id: 1 }], { on: "id", as: "user" }))[0].user
     )
     await users.list().update(noted)
-    expect(seen).toStrictEqual(Array(15).fill(ada))
+    await users.list().sum((row) => noted(row) && 1)
+    await users.list().groupBy((row) => noted(row) && { all: true })
+    await users.list({ sort: [(row) => noted(row).name] }).keys()
+    expect(seen).toStrictEqual(Array(18).fill(ada))
     expect(await raw(options).get(1)).toEqual(stored)
+  })
+
+  test("an onWrite that rebuilds its value keeps the field", async () => {
+    await raw().put(1, stored)
+    await db.in(define(schema, { onWrite: ({ name }) => ({ name }) })).patch(1, { name: "Eve" })
+    expect(await raw().get(1)).toEqual({ ...stored, name: "Eve" })
   })
 
   test("a put of a new object keeps the field, unless it is fresh or sets the field to undefined", async () => {
@@ -129,4 +138,42 @@ test("a row that is nested in another value does not reveal its field there", as
   const teams = db.in(collection("teams", { key: [Number], value: z.object({ members: z.array(user) }) }))
   await teams.put(1, { members: [{ name: "Bob", role: "surplus" }, await db.in(define(user)).get(1)] })
   expect(await teams.get(1)).toEqual({ members: [{ name: "Bob" }, ada] })
+})
+
+test.each([
+  ["put", (users, rows) => Promise.all(rows.map(([[key], row]) => users.put(key, row)))],
+  ["putMany", (users, rows) => users.putMany(rows)],
+  ["load", (users, rows) => users.load(rows, { overwrite: true })]
+])("two rows that %s swaps keep their own fields", async (_, write) => {
+  const rows = [
+    { ...stored, address: { fax: "1" } },
+    { name: "Eve", plan: "paid", address: {} },
+    { name: "Bob", address: { zip: "2" } }
+  ]
+  const users = db.in(define(user.extend({ address: z.object({}) })))
+  for (const other of [1, 2]) {
+    await raw().putMany(rows.map((row, key) => [key, row]))
+    const [first, second] = [await users.get(0), (await users.list().values())[other]]
+    await write(users, [
+      [[0], second],
+      [[other], first]
+    ])
+    expect([await raw().get(0), await raw().get(other)]).toEqual([rows[other], rows[0]])
+  }
+})
+
+test("a row that is put back at its own key keeps a field that was added since the read", async () => {
+  const users = db.in(define(user, { unique: ["name"] }))
+  const all = raw({ unique: ["name"] })
+  for (const read of [
+    () => users.get(1),
+    async () => (await users.getBy("name", "Ada"))[1],
+    async () => (await users.list().values())[0]
+  ]) {
+    await all.put(1, stored)
+    const row = await read()
+    await all.put(1, { ...stored, plan: "paid" })
+    await users.put(1, row)
+    expect(await all.get(1)).toEqual({ ...stored, plan: "paid" })
+  }
 })

@@ -186,6 +186,18 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
   })
 })
 
+test("a patch stores no invalid date from a migration, and no NaN beside an allowed one", async () => {
+  await raw().put(1, { name: "a", field: "?", ratio: Number.NaN })
+  for (const [type, convert] of [
+    [z.date(), (text) => new Date(text)],
+    [z.number(), Number]
+  ]) {
+    const value = z.object({ name: z.string(), field: type.optional(), ratio: z.nan() })
+    const table = tableOf(value, { migrations: [(row) => ({ ...row, field: convert(row.field) })] })
+    await expect(table.patch(1, { name: "b" })).rejects.toThrow("after the migrations, field")
+  }
+})
+
 test("brands, coercion, fallbacks, sorting and a default that zod does not validate pass", async () => {
   const table = tableOf(
     z.object({

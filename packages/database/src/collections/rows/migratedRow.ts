@@ -85,14 +85,22 @@ export const refuseStillBroken = async (
   )
 }
 
-const hasNaN = (value: unknown): boolean => [...objectsIn(value)].some((one) => partsOf(one).some(Number.isNaN))
+const isNotANumber = (part: unknown): boolean => Number.isNaN(part instanceof Date ? part.getTime() : part)
+const countNaN = (value: unknown): number => [...objectsIn(value)].flatMap(partsOf).filter(isNotANumber).length
 
-/** A patch skips untouched fields, so it would store a migration's NaN in a field that is optional or transformed. */
+/**
+ * A patch skips untouched fields, so it would store a migration's NaN or invalid date in a field that is optional or
+ * transformed.
+ */
 const refuseNotANumber = async (definition: AnyCollection, packed: Uint8Array, row: Row, next: unknown) => {
-  if (!hasNaN(next) || hasNaN(decodeValue(row.encoded))) return
+  const count = countNaN(next)
+  if (count === 0 || count <= countNaN(decodeValue(row.encoded))) return
   const paths = (await tried(definition.schema, deepCopyOf(next)))?.issues?.map(pathOf) ?? []
-  const path = paths.find((one) => Number.isNaN(valueAt(next, one)))
-  if (path !== undefined) refuseBroken(definition, packed, [{ path, expected: ["number"], found: "NaN" }])
+  const path = paths.find((one) => isNotANumber(valueAt(next, one)))
+  if (path === undefined) return
+  const [expected, found] =
+    valueAt(next, path) instanceof Date ? (["date", "invalid date"] as const) : (["number", "NaN"] as const)
+  refuseBroken(definition, packed, [{ path, expected: [expected], found }])
 }
 
 /** Whether the broken field is a field of the index, or contains one, or is a part of one. */
