@@ -68,7 +68,11 @@ describe("an invalid configuration", () => {
       { "server.status-addr": "127.0.0.1:65536" },
       'server.status-addr: expected host:port, got "127.0.0.1:65536"'
     ],
-    ["no scheduler", { "pd.endpoints": "," }, "pd.endpoints: expected at least one address"],
+    [
+      "no scheduler",
+      { "pd.endpoints": "," },
+      "pd.endpoints (flag --pd.endpoints) is empty. Give a value, or leave it out"
+    ],
     [
       "a scheduler without a port",
       { "pd.endpoints": "pd.example" },

@@ -127,9 +127,17 @@ export const steps: Readonly<Record<string, (draw: Draw) => Step>> = {
     }
     return { text: "", on }
   },
-  "a row that lacks a generated default can be read": (draw) => {
+  "a read invents no generated default": (draw) => {
     const id = draw.id()
-    return { text: `${id}`, on: async (side) => (await side.items("generating").get([id])) !== undefined }
+    const on: Step["on"] = (side) =>
+      side
+        .items("generating")
+        .get([id])
+        .then(
+          (row) => row && (row.token ?? "no token"),
+          (error) => (error.message.includes("would invent a random value") ? "no token" : Promise.reject(error))
+        )
+    return { text: `${id}`, on }
   },
   "an element that resembles the one that it replaces inherits nothing, or is refused": (draw) => {
     const item = { ...draw.item("newer", -1, 0), members: [{ teamId: 1, name: "ada", admin: true }] }
