@@ -71,8 +71,10 @@ export interface Part {
   readonly mayAdd?: boolean
   /** True if the part can accept an input that its `input` parts reject, by a fallback or by preprocessing it. */
   readonly mayRepair?: boolean
-  /** True if the part converts an input of another type, as `z.coerce` does. */
+  /** True if the library itself can change a valid input without a transform, as `z.coerce` or zod 3's `trim` does. */
   readonly isCoercing?: boolean
+  /** True if a value must fit all parts in `members` or `input`. */
+  readonly isIntersection?: boolean
   /** True if a callback of the program can read this part's whole input, including the fields that the part strips. */
   readonly readsInput?: boolean
   /** True if this part is a default. Only zod 4 exposes this information. */

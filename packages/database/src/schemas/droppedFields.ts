@@ -3,7 +3,7 @@
  * or one in an object that was read elsewhere. The check has no influence on what is stored; rewritten.ts decides that.
  *
  * The program removes a field on purpose if it sets the field to undefined, or removes its parent. An object with another
- * `id`, or of another member of a tagged union, is a different object, so the stored object counts as removed too.
+ * `id`, or of another member of a union, is a different object, so the stored object counts as removed too.
  */
 import { eachElement, shownPath } from "@reefkv/format/internal"
 import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
@@ -12,7 +12,7 @@ import { isUnset } from "./hidden.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
 import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
-import { anything, isOpen, isSameVariant, type Outline, variantsOf } from "./Outline.ts"
+import { anything, areOtherMembers, isOpen, isSameVariant, type Outline, variantsOf } from "./Outline.ts"
 import { transformsContainers, unknownsIn } from "./quickChecks.ts"
 import { type Fields, isFields } from "./withDefaults.ts"
 
@@ -98,7 +98,8 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
       return
     }
     const isReplaced = isSameVariant(own, atPath, value) && (path.length === 0 || !haveOtherIds(value, atPath))
-    const before = isReplaced ? atPath : movedHere(own, value)
+    const found = isReplaced ? atPath : movedHere(own, value)
+    const before = areOtherMembers(own, found, value) ? undefined : found
     if (path.length > 0) noteReplaced(own, value, before, path)
     checkMoved(own, value, path)
     for (const [key, part, inner] of childrenOf(own, value)) {

@@ -1,6 +1,6 @@
 /** Searches all parts of a schema for features such as defaults and transforms. */
 import { partOf } from "./libraries.ts"
-import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
+import { type Field, type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
 
 export type { Schema }
 
@@ -44,12 +44,19 @@ export const mayTransform: (schema: Schema) => boolean = memoized(
   (schema) => !isUnchecked(schema) && mayHave(partOf(schema), (one) => Boolean(one.hasTransform || one.mayAdd))
 )
 
+const scalarKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "null", "undefined"])
+const isScalar = ({ input, kind, literals }: Part): boolean =>
+  !input && (literals !== undefined || scalarKinds.has(kind))
+
 /** A value can fit several members of such a union, and the first of them strips the fields of the others. */
 const isUntaggedUnion = ({ members = [] }: Part): boolean => {
-  const objects = members.map((member) => member().fields).filter((fields) => fields !== undefined)
-  const isTag = (tag: string) =>
-    objects.every((fields) => fields.some(({ name, part }) => name === tag && part().literals !== undefined))
-  return objects.length > 1 && !objects[0]?.some(({ name }) => isTag(name))
+  const others = members.map((member) => member()).filter((one) => !isScalar(one))
+  const isTag = ({ name }: Field) => {
+    const tags = others.map(({ fields }) => fields?.find((field) => field.name === name)?.part())
+    const values = tags.flatMap((tag) => tag?.literals ?? [])
+    return tags.every((tag) => tag?.literals && !tag.input) && new Set(values).size === values.length
+  }
+  return others.length > 1 && !others[0]?.fields?.some(isTag)
 }
 
 /** False if the schema is known to keep each declared field of a value that it accepts. */

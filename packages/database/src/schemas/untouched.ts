@@ -69,7 +69,7 @@ function* changedPathOf(
     const storedPath = isTouched ? undefined : storedPathOf(before, given, path)
     const outline = storedPath && outlineAt(schema, given, path)
     if (storedPath === undefined || outline === undefined) continue
-    const isConverted = outline().some(({ hasTransform, part }) => hasTransform === true || part?.mayRepair === true)
+    const isConverted = outline().some(({ hasTransform, part }) => hasTransform || part?.mayRepair || part?.isCoercing)
     // The change follows from the touched fields if the schema does not make it without them.
     unchanged ??= { output: yield* outputOf(deepCopyOf(before)) }
     const alone = valueAt(unchanged.output, storedPath)

@@ -163,6 +163,18 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     })
   })
 
+  test("a patch that skips a field still gives the transform its defaults, and computes no NaN", async () => {
+    const table = (fields, compute) => tableOf(computing({ size: atMost100[name], ...fields }, compute))
+    const patched = async (...args) => {
+      await raw().put(1, { name: "a", size: 500, box: {} })
+      return (await table(...args).patch(1, { name: "b" })).total
+    }
+    expect(await patched({ count: withDefault(number, 3) }, ({ count }) => ({ total: count * 2 }))).toBe(6)
+    expect(await patched({ count: optional(number) }, ({ count = 4 }) => ({ total: count * 2 }))).toBe(8)
+    const nested = patched({ box: object({ count: number }) }, ({ box }) => ({ total: box.count * 2 }))
+    await expect(nested).rejects.toThrow("box.count")
+  })
+
   test("a patch stores no NaN that a migration has made, even if the field's type is not stated", async () => {
     await raw().put(1, { name: "a", price: "4,50" })
     const price = name === "Effect" ? S.Finite : number
@@ -196,6 +208,51 @@ test("a patch stores no invalid date from a migration, and no NaN beside an allo
     const table = tableOf(value, { migrations: [(row) => ({ ...row, field: convert(row.field) })] })
     await expect(table.patch(1, { name: "b" })).rejects.toThrow("after the migrations, field")
   }
+})
+
+const [narrow, wide] = [z.object({ a: z.number() }), z.object({ a: z.number(), b: z.number() })]
+const tag = { tag: z.literal("t") }
+test.each([
+  ["wrapped objects", [narrow.readonly(), wide.readonly()], { a: 1, b: 2 }],
+  ["arrays", [narrow.array(), wide.array()], [{ a: 1, b: 2 }]],
+  ["an object and a record", [narrow, z.record(z.string(), z.number())], { a: 1, b: 2 }],
+  ["objects with one tag", [narrow.extend(tag), wide.extend(tag)], { tag: "t", a: 1, b: 2 }]
+])("the first member of a union of %s strips no untouched field", async (_, members, field) => {
+  await raw().put(1, { n: 1, field })
+  const table = tableOf(z.object({ n: z.number(), field: z.union(members) }))
+  await expect(table.patch(1, { n: 2 })).rejects.toThrow("b was not changed")
+})
+
+const ofEffect = (field) => S.toStandardSchemaV1(S.Struct({ n: S.Number, field }))
+test.each([
+  ["zod 3's trim", z3.object({ n: z3.number(), field: z3.string().trim() }), " a", "a"],
+  ["zod 3's case", z3.object({ n: z3.number(), field: z3.string().toLowerCase().optional() }), "A", "a"],
+  ["zod's URL", z.object({ n: z.number(), field: z.url() }), " http://a.org", "http://a.org"],
+  ["zod's URL check", z.object({ n: z.number(), field: z.string().url() }), " http://a.org", "http://a.org"],
+  ["valibot's tuple", v.object({ n: v.number(), field: v.tuple([v.number()]) }), [1, 2], [1]],
+  ["valibot's default for null", v.object({ n: v.number(), field: v.nullish(v.number(), 0) }), null, 0],
+  ["arktype's record", type({ n: "number", field: { "+": "delete", "[/^a/]": "number" } }), { a: 1, b: 2 }, { a: 1 }],
+  ["Effect's record", ofEffect(S.Record(S.TemplateLiteral(["a", S.String]), S.Number)), { a1: 1, b: 2 }, { a1: 1 }]
+])("%s changes no untouched field", async (_, value, field, settled) => {
+  await raw().put(1, { n: 1, field })
+  const table = tableOf(value)
+  await expect(table.patch(1, { n: 2 })).rejects.toThrow("was not changed")
+  await table.patch(1, { field })
+  expect(await table.patch(1, { n: 2 })).toEqual({ n: 2, field: settled })
+})
+
+test.each([
+  ["zod", z, z.union, ([a, b]) => z.intersection(a, b)],
+  ["valibot", v, v.union, v.intersect]
+])("another member of a nested union without a tag drops no field: %s", async (_, lib, union, intersection) => {
+  const [card, iban] = ["card", "iban"].map((name) => lib.strictObject({ [name]: lib.optional(lib.string()) }))
+  const sides = ["card", "iban"].map((name) => lib.object({ [name]: lib.optional(lib.string()) }))
+  const patch = (pay, next) => tableOf(lib.object({ pay })).patch(1, { pay: next })
+  await raw().put(1, { pay: { card: "1", cvc: 7 } })
+  await expect(patch(union([card, iban]), { card: "2" })).rejects.toThrow("drop the stored field pay.cvc")
+  await expect(patch(intersection(sides), { iban: "2" })).rejects.toThrow("drop the stored field pay.cvc")
+  await patch(union([card, iban]), { iban: "2" })
+  expect(await raw().get(1)).toEqual({ pay: { iban: "2" } })
 })
 
 test("brands, coercion, fallbacks, sorting and a default that zod does not validate pass", async () => {

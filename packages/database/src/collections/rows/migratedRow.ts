@@ -6,7 +6,7 @@ import { decodeValue, eachElement, join, type Row, rowsOf, stepsOf, unpackKey } 
 import { isEqual } from "../../schemas/compare.ts"
 import { deepCopyOf } from "../../schemas/copies.ts"
 import { differenceOf } from "../../schemas/differenceOf.ts"
-import { objectsIn, partsOf } from "../../schemas/leaves.ts"
+import { countNaN, isNotANumber } from "../../schemas/leaves.ts"
 import { pathOf, tried } from "../../schemas/Part.ts"
 import { valueAt } from "../../schemas/paths.ts"
 import { type TypeMismatch, typeMismatchesIn } from "../../schemas/typeMismatches.ts"
@@ -84,9 +84,6 @@ export const refuseStillBroken = async (
     broken.filter(({ path }) => left.some((one) => isEqual(one.path, path)))
   )
 }
-
-const isNotANumber = (part: unknown): boolean => Number.isNaN(part instanceof Date ? part.getTime() : part)
-const countNaN = (value: unknown): number => [...objectsIn(value)].flatMap(partsOf).filter(isNotANumber).length
 
 /**
  * A patch skips untouched fields, so it would store a migration's NaN or invalid date in a field that is optional or
