@@ -58,6 +58,13 @@ describe.each(
     expect(await raw(options).get(1)).toEqual(stored)
   })
 
+  test("the field follows the object of a read to a new key", async () => {
+    await raw().put(1, stored)
+    const users = db.in(define(schema))
+    await users.put(2, await users.get(1))
+    expect(await raw().get(2)).toEqual(stored)
+  })
+
   test("an onWrite that rebuilds its value keeps the field", async () => {
     await raw().put(1, stored)
     await db.in(define(schema, { onWrite: ({ name }) => ({ name }) })).patch(1, { name: "Eve" })
@@ -78,6 +85,13 @@ describe.each(
     expect(await after((eve) => users.put(1, { ...eve, token: undefined }))).toBeUndefined()
     expect(await after((eve) => users.delete(1).then(() => users.put(1, eve)))).toBeUndefined()
   })
+})
+
+test("onWrite may remove a new value that a loose schema has passed on", async () => {
+  await raw().put(1, stored)
+  const users = db.in(define(type({ name: "string" }), { onWrite: ({ name }) => ({ name }) }))
+  await users.put(1, { ...ada, token: "unchecked input" })
+  expect(await raw().get(1)).toEqual(ada)
 })
 
 test("a value without fields is stored as it is", async () => {

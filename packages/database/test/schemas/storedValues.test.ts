@@ -255,6 +255,18 @@ test.each([
   expect(await raw().get(1)).toEqual({ pay: { iban: "2" } })
 })
 
+test("a field that only the second run adds is not taken for a default", async () => {
+  const value = z.looseObject({}).transform((row) => (row.isSeen ? { ...row, isOld: true } : { ...row, isSeen: true }))
+  await expect(tableOf(value).put(1, {})).rejects.toThrow("isOld: the schema changes its own output")
+})
+
+test("a patch skips a missing field whose sample a check of the row refuses", async () => {
+  await raw().put(1, { name: "a" })
+  const checked = z.object({ name: z.string(), age: z.number() }).refine(({ age = 18 }) => age >= 18)
+  const table = tableOf(checked.transform((row) => ({ ...row, size: row.name.length })))
+  expect(await table.patch(1, { name: "bo" })).toEqual({ name: "bo", size: 2 })
+})
+
 test("brands, coercion, fallbacks, sorting and a default that zod does not validate pass", async () => {
   const table = tableOf(
     z.object({
