@@ -20,10 +20,11 @@ const countIn = async (aws) => {
 
 test.each(["refused", "ignored"])("where conditions are %s, only a manual backup is made", async (conditions) => {
   await using aws = startStandIn(conditions)
-  await using db = await open(join(root, conditions), { backup: { to, ...accessTo(aws) }, onEvent() {} })
+  const db = await open(join(root, conditions), { backup: { to, ...accessTo(aws) }, onEvent() {} })
   while (!(await db.backupStatus()).problem?.includes("conditional writes")) await Bun.sleep(20)
   expect([...aws.objects.keys()].filter((name) => !name.includes(".probe"))).toEqual([])
-  await db.close()
+  await db.in(rows).put([1], "one")
+  await expect(db.close()).rejects.toThrow(/may lack acknowledged writes.*conditional writes/)
   await using other = await open()
   await other.in(rows).put([1], "one")
   await other.backup(to, accessTo(aws))

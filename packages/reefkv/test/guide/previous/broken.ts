@@ -11,6 +11,11 @@ export interface Broken {
 
 export const broken: ReadonlyArray<Broken> = [
   {
+    suite: "continuous backup",
+    test: "guideCluster.system.test.ts: three nodes",
+    change: "a node whose stop leaves a quorum only hands the backup over"
+  },
+  {
     suite: "operate",
     test: "guides.system.test.ts: docs/guide/operate.md works as written",
     change: "refuse to run without certificates and a CA"
