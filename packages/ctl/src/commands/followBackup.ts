@@ -145,7 +145,10 @@ const follow = Effect.fnUntraced(function* (archive: Archive, { interval, keep, 
     archive: Option.isSome(machine)
       ? { ...archive, place: createHash("sha256").update(machine.value).digest("hex") }
       : archive,
-    connect: Effect.succeed(endpoint),
+    // An endpoint that was opened on an empty cluster with API version V1 does not read raw keys.
+    connect: Effect.flatMap(endpoint.data.hasBecomeRaw ?? Effect.succeed(false), (hasBecomeRaw) =>
+      hasBecomeRaw ? openEndpoint() : Effect.succeed(endpoint)
+    ),
     intervalMs,
     keepMs,
     source: "follow",

@@ -114,6 +114,22 @@ test(
 )
 
 test(
+  "`ctl backup --follow` includes the first raw keys of an empty cluster with API version v1",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(1), programs.at("archive")]
+    await startNode(programs, peers, 0, ["--storage.api-version", "v1"])
+    const follower = programs.reefkv(["ctl", "--pd", peers[0], "backup", to, "--follow"])
+    await follower.waitForLine(/following/)
+    await using db = await connect(peers, { onEvent() {} })
+    await db.raw.put("key", "1")
+    expect(await follower.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has all changes") })
+    expect(await missingIn(to, { raw: ["key"], txn: [] })).toEqual([])
+  },
+  timeoutMs
+)
+
+test(
   "close under load leaves every acknowledged write in the archive",
   async () => {
     await using programs = makePrograms()
