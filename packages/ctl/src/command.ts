@@ -59,7 +59,7 @@ const groupsOf = (isAtPrompt: boolean) => {
   const withoutKeyspace = refusing(isAtPrompt, "keyspace")
   const withoutData = refusing(isAtPrompt, "data")
   return [
-    withoutKeyspace(status),
+    status,
     {
       group: "Look",
       commands: [

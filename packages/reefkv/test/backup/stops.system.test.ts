@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { connect, open } from "../../src/index.ts"
+import { connect, open, queue, unchecked } from "../../src/index.ts"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 180_000
@@ -167,6 +167,10 @@ test(
     await shop.flushBackup()
     expect(await missingIn(to, { raw: ["raw"], txn: ["txn"] })).toEqual([])
     expect([(await shop.backupStatus()).to, (await status()).code]).toEqual([to, 0])
+
+    await shop.in(queue("mails", { value: unchecked() })).send("waits")
+    const ofShop = await programs.ctl("--pd", peers[0], "--keyspace", "shop", "--json", "status")
+    expect(ofShop).toMatchObject({ code: 0, text: expect.stringContaining('"mails"') })
   },
   timeoutMs
 )

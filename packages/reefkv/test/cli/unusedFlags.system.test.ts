@@ -17,7 +17,7 @@ test.each([
   ["ctl --data d --keyspace k scan", "--keyspace is for a cluster"],
   ["ctl --data d --pd 127.0.0.1:24200 scan", "--pd is for a cluster"],
   ["ctl --pd , --keyspace k config gc-life-time 1m", "--keyspace cannot be used with config"],
-  ["ctl --pd , --keyspace k status", "--keyspace cannot be used with status"],
+  ["ctl --pd , --keyspace k stores", "--keyspace cannot be used with stores"],
   ["ctl --data d certs c --hosts 127.0.0.1", "--data cannot be used with certs"],
   ["ctl --data d backup verify a --since b", "--since cannot be used with backup verify"],
   ["ctl --data d backup a --s3-region r", "--s3-region is for s3://"]
