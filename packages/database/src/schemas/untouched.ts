@@ -9,6 +9,7 @@ import { differenceOf, differencesOf } from "./differenceOf.ts"
 import { hasNearTime, isBetween } from "./generated.ts"
 import { partAt } from "./leaves.ts"
 import { idOf } from "./matchElements.ts"
+import type { Outline } from "./Outline.ts"
 import { outputFor, type Schema } from "./Part.ts"
 import { mayChangeFields } from "./parts.ts"
 import { outlineAt, valueAt, without } from "./paths.ts"
@@ -51,6 +52,16 @@ export function* unsettledPathOf(schema: Schema, visible: unknown): Steps<Path |
   return output === undefined ? undefined : yield* changedPathOf(schema, visible, visible, output, [])
 }
 
+/** Returns whether a field's own schema has a transform or a fallback, or changes this value by a coercion. */
+function* converts(outline: Outline, value: unknown): Steps<boolean> {
+  for (const { hasTransform, part } of outline()) {
+    if (hasTransform || part?.mayRepair) return true
+    const output = part?.schema && (yield* awaited(outputFor(part.schema, deepCopyOf(value))))
+    if (output !== undefined && differenceOf(value, output) !== undefined) return true
+  }
+  return false
+}
+
 /** The longest time between the schema's reading of the clock and the end of its run. */
 const justNowMs = { before: 60_000, after: 1_000 }
 
@@ -69,7 +80,7 @@ function* changedPathOf(
     const storedPath = isTouched ? undefined : storedPathOf(before, given, path)
     const outline = storedPath && outlineAt(schema, given, path)
     if (storedPath === undefined || outline === undefined) continue
-    const isConverted = outline().some(({ hasTransform, part }) => hasTransform || part?.mayRepair || part?.isCoercing)
+    const isConverted = yield* converts(outline, old)
     // The change follows from the touched fields if the schema does not make it without them.
     unchanged ??= { output: yield* outputOf(deepCopyOf(before)) }
     const alone = valueAt(unchanged.output, storedPath)

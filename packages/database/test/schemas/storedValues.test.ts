@@ -230,6 +230,14 @@ test.each([
   ["zod's URL", z.object({ n: z.number(), field: z.url() }), " http://a.org", "http://a.org"],
   ["zod's URL check", z.object({ n: z.number(), field: z.string().url() }), " http://a.org", "http://a.org"],
   ["valibot's tuple", v.object({ n: v.number(), field: v.tuple([v.number()]) }), [1, 2], [1]],
+  ["a trim that gives the default", z3.object({ n: z3.number(), field: z3.string().trim().default("") }), " ", ""],
+  ["a coercion that gives the default", z.object({ n: z.number(), field: z.coerce.number().default(0) }), "", 0],
+  [
+    "a piped default for null",
+    v.object({ n: v.number(), field: v.pipe(v.nullish(v.number(), 0), v.finite()) }),
+    null,
+    0
+  ],
   ["valibot's default for null", v.object({ n: v.number(), field: v.nullish(v.number(), 0) }), null, 0],
   ["arktype's record", type({ n: "number", field: { "+": "delete", "[/^a/]": "number" } }), { a: 1, b: 2 }, { a: 1 }],
   ["Effect's record", ofEffect(S.Record(S.TemplateLiteral(["a", S.String]), S.Number)), { a1: 1, b: 2 }, { a1: 1 }]
@@ -265,6 +273,18 @@ test("a patch skips a missing field whose sample a check of the row refuses", as
   const checked = z.object({ name: z.string(), age: z.number() }).refine(({ age = 18 }) => age >= 18)
   const table = tableOf(checked.transform((row) => ({ ...row, size: row.name.length })))
   expect(await table.patch(1, { name: "bo" })).toEqual({ name: "bo", size: 2 })
+})
+
+test("a computed field with a default for null is recomputed", async () => {
+  await raw().put(1, { n: 1, price: 5, total: 6 })
+  const fields = v.object({ n: v.number(), price: v.number(), total: v.nullish(v.number(), 0) })
+  const table = tableOf(
+    v.pipe(
+      fields,
+      v.transform((row) => ({ ...row, total: row.price * 2 }))
+    )
+  )
+  expect(await table.patch(1, { n: 2 })).toEqual({ n: 2, price: 5, total: 10 })
 })
 
 test("brands, coercion, fallbacks, sorting and a default that zod does not validate pass", async () => {
