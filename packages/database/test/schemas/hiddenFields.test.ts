@@ -154,6 +154,16 @@ test("a row that is nested in another value does not reveal its field there", as
   expect(await teams.get(1)).toEqual({ members: [{ name: "Bob" }, ada] })
 })
 
+test("the result of a patch takes no field from the row that it replaces at another key", async () => {
+  await raw().putMany([
+    [1, stored],
+    [2, { name: "Eve", plan: "paid" }]
+  ])
+  const users = db.in(define(user))
+  await users.put(2, await users.patch(1, { name: "Bob" }))
+  expect(await raw().get(2)).toEqual({ ...stored, name: "Bob" })
+})
+
 test.each([
   ["put", (users, rows) => Promise.all(rows.map(([[key], row]) => users.put(key, row)))],
   ["putMany", (users, rows) => users.putMany(rows)],
