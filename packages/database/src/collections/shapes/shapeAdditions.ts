@@ -14,7 +14,7 @@ import {
   writtenVersionOf
 } from "./storedShape.ts"
 import { twinOf } from "./twinIndex.ts"
-import { refuseChangedUnique, refuseConverting, renamedIn } from "./uniqueFields.ts"
+import { refuseChangedUnique, refuseConverting, renamedIn, reusesName } from "./uniqueFields.ts"
 
 /**
  * Returns the shape of a new collection. It has the oldest version that the definition can write, so that a rollback to
@@ -24,7 +24,9 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
   const uniqueAt = (version: number) =>
     demands.needs
       .filter((need) => need.unique && need.migrations > version)
-      .map((need) => (need.hasDefault ? undefined : needAt(definition, need, version)))
+      .map((need) =>
+        need.hasDefault || reusesName(definition, need, version) ? undefined : needAt(definition, need, version)
+      )
   let migrations = oldestVersionOf(definition.migrations)
   while (uniqueAt(migrations).includes(undefined)) migrations += 1
   const defaulted = defaultsAt(migrations, demands).map((own) => firstDefaulted(own, migrations))

@@ -199,6 +199,12 @@ describe("a migration that keeps all unique values needs no conversion", () => {
     expect(await reasonOf(table.insert(3, { b: "x" }))).toBe("taken")
   })
 
+  test("in a new collection whose unique field has got its first name back", async () => {
+    const table = db.in(rows({ unique: ["a"], migrations: [rename("a", "b"), rename("b", "a")] }))
+    await table.insert(1, { a: "x" })
+    expect(await reasonOf(table.insert(2, { a: "x" }))).toBe("taken")
+  })
+
   test("unless it declares the old name again", async () => {
     await db.in(first).put(1, { a: "x" })
     await db.upgrade(renamed)
