@@ -115,7 +115,7 @@ test(
     }
     for (const { code, stderr } of await Promise.all(nodes.map((node) => node.stop()))) {
       expect(code, stderr).toBe(0)
-      expect(stderr).toContain(`the backup to ${to} has all changes`)
+      expect(stderr).toContain(`the backup to ${to} has all acknowledged writes`)
       expect(stderr).not.toContain("may lack acknowledged writes")
     }
     expect(await rowsIn(to, { key, oldKeys: [oldKey] })).toBe(1)
