@@ -6,18 +6,18 @@ import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import type { SchedulerError } from "@reefkv/scheduler"
 import { pdpb } from "@reefkv/wire"
-import { Effect, Option, Schema } from "effect"
+import { Effect } from "effect"
 import { changeFiles } from "../directory/fileErrors.ts"
 import type { WriteGate } from "./WriteGate.ts"
 
 /** The package `backup` writes this record (HandoverRecord.ts). */
 export const handoverRecordName = "log/handover"
 
-const isMixed = (text: string): boolean =>
-  Option.isSome(
-    Schema.decodeUnknownOption(
-      Schema.fromJsonString(Schema.Struct({ position: Schema.Struct({ isMixed: Schema.Literal(true) }) }))
-    )(text)
+/** Avoids Effect's `Schema`, which every `open` would have to load. A damaged record counts as absent, as in `backup`. */
+const isMixed = (text: string): Effect.Effect<boolean> =>
+  Effect.orElseSucceed(
+    Effect.try(() => JSON.parse(text)?.position?.isMixed === true),
+    () => false
   )
 
 /**
@@ -44,7 +44,7 @@ export const trackHandoverRecord = Effect.fnUntraced(function* (
   const { records } = yield* update(pdpb.UpdateBackupStateRequest.create({ listPrefixes: [handoverRecordName] }))
   const record = records.find(({ name }) => name === handoverRecordName)
   gate.isInHandovers = record !== undefined && !(directory !== undefined && (yield* isBackupForgotten(directory)))
-  if (record !== undefined && isMixed(record.text)) gate.mixed.resume(yield* timestamp)
+  if (record !== undefined && (yield* isMixed(record.text))) gate.mixed.resume(yield* timestamp)
   return ({ put, remove }: Pick<pdpb.UpdateBackupStateRequest, "put" | "remove">): void => {
     if (remove.includes(handoverRecordName)) gate.isInHandovers = false
     if (put.some(({ name }) => name === handoverRecordName)) gate.isInHandovers = true

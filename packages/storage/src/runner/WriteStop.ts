@@ -8,25 +8,23 @@ import { regionError, services } from "@reefkv/wire"
 import { Latch } from "effect"
 import type { RunForCaller } from "./Runner.ts"
 
-const { methods } = services.Tikv
-
 /** At the level `new`, transactions that have prewritten their keys can still commit. */
 export type StoppedWrites = "none" | "new" | "all"
 
 const writes: ReadonlySet<unknown> = new Set([
-  methods.RawPut,
-  methods.RawBatchPut,
-  methods.RawDelete,
-  methods.RawBatchDelete,
-  methods.RawDeleteRange,
-  methods.RawCompareAndSwap,
-  methods.KvPrewrite,
-  methods.KvFlush,
-  methods.KvCommit,
+  services.Tikv.methods.RawPut,
+  services.Tikv.methods.RawBatchPut,
+  services.Tikv.methods.RawDelete,
+  services.Tikv.methods.RawBatchDelete,
+  services.Tikv.methods.RawDeleteRange,
+  services.Tikv.methods.RawCompareAndSwap,
+  services.Tikv.methods.KvPrewrite,
+  services.Tikv.methods.KvFlush,
+  services.Tikv.methods.KvCommit,
   // A transaction that has prewritten only some of its keys cannot commit. Its locks hold back the backup until they expire.
-  methods.KvTxnHeartBeat,
-  methods.KvDeleteRange,
-  methods.UnsafeDestroyRange
+  services.Tikv.methods.KvTxnHeartBeat,
+  services.Tikv.methods.KvDeleteRange,
+  services.Tikv.methods.UnsafeDestroyRange
 ])
 
 const refusal = regionError.serverIsBusy(
@@ -44,7 +42,7 @@ export class WriteStop {
     return (command, request, deadlineMs, done, trace, reservation, caller) => {
       const method: unknown = command.method
       if (!writes.has(method)) return run(command, request, deadlineMs, done, trace, reservation, caller)
-      if (this.level === "all" || (this.level === "new" && method !== methods.KvCommit)) {
+      if (this.level === "all" || (this.level === "new" && method !== services.Tikv.methods.KvCommit)) {
         return done(command.regionError(refusal))
       }
       if (this.running++ === 0) this.noneRunning.closeUnsafe()
