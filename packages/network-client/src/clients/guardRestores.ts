@@ -12,8 +12,13 @@ interface Guardable {
   readonly keyspaceId: number | undefined
 }
 
-/** The keys are a raw client's `scan` and a transactional client's `watch`, because copies of a client share them. */
-export const guardables = new WeakMap<object, Guardable>()
+/**
+ * A property of a raw client's `scan` and of a transactional client's `watch`, because copies of a client share these.
+ * The symbol is global, because after a hot reload another copy of this module can have made the clients.
+ */
+export const guardable = Symbol.for("reefkv/guardable")
+
+const guardableOf = (method: object): Guardable | undefined => Reflect.get(method, guardable)
 
 const firstAnswerMs = 10_000
 
@@ -37,7 +42,7 @@ export const guardRestores = (
   waitMs = firstAnswerMs
 ): Effect.Effect<KvError | undefined> =>
   Effect.suspend(() => {
-    const [ofRaw, ofTxn] = [guardables.get(raw.scan), guardables.get(txn.watch)]
+    const [ofRaw, ofTxn] = [guardableOf(raw.scan), guardableOf(txn.watch)]
     if (ofRaw === undefined || ofTxn === undefined) return Effect.die("these clients were not made by makeClients")
     const gate = ofTxn.routing.slot.gate ?? makeGate(ofTxn)
     for (const { routing } of [ofRaw, ofTxn]) routing.slot.gate = gate

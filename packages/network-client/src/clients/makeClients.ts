@@ -17,7 +17,7 @@ import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
 import { storeHas } from "../servers/abilities.ts"
 import { TxnClient, type TxnClientService } from "../txn/contract/TxnClient.ts"
-import { guardables } from "./guardRestores.ts"
+import { guardable } from "./guardRestores.ts"
 import { makeTxnClient } from "./makeTxnClient.ts"
 
 export interface Clients {
@@ -94,7 +94,7 @@ export const makeClients = Effect.fnUntraced(function* (
   const raw = rawClientOver(routing, (storeId) =>
     usedWatch && sharesRegions() && !storeHas(routing, storeId, "rawWritesBesideFeed") ? noWritesBesideWatch : undefined
   )
-  for (const key of [raw.scan, txn.watch]) guardables.set(key, { routing, keyspaceId })
+  for (const method of [raw.scan, txn.watch]) Reflect.set(method, guardable, { routing, keyspaceId })
   if (!parts.sharesRegions) return { raw, txn }
   return {
     raw,
