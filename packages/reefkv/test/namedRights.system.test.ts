@@ -6,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connectEndpoint } from "@reefkv/backup/internal"
 import { connect as connectStore } from "@reefkv/client"
-import { withSecurity } from "@reefkv/client/internal"
+import { guardRestores, withSecurity } from "@reefkv/client/internal"
 import {
   countersDueBetween,
   decodeRow,
@@ -25,6 +25,7 @@ import { expiryTiming } from "../../database/src/collections/rows/deleteExpired.
 import { makeDatabase } from "../../database/src/database/Database.ts"
 import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
 import { signToken } from "../../grpc/src/tokens/index.ts"
+import { restoreLeaseMs } from "../../network-client/src/routing/RestoreGate.ts"
 import { collection, queue, unchecked } from "../src/index.ts"
 import { ctlAt } from "./queueCommands.ts"
 
@@ -328,9 +329,13 @@ test.each(versions)(
     const rights = { "write-collections": ["restored"] }
     const restored = named("restored", { index: ["a"] })
     await using db = await databaseWith(version, rights, [])
+    // `connect` installs this gate.
+    await Effect.runPromise(guardRestores({ raw: db.raw.client, txn: db.raw.txnClient }))
     await db.in(restored).put([1], { a: 1 })
     await withRecords({ admin: true }, (records) => records.set("restore", "{}"))
-    expect(await outcome(db.checkIndexes(restored))).toBe("refused")
+    // A restore waits for the clients' leases between its mark and its first write.
+    await Bun.sleep(restoreLeaseMs)
+    await expect(db.checkIndexes(restored)).rejects.toMatchObject({ reason: "refused", code: "half-restored" })
     expect(await outcome(withRecords(rights, (records) => records.get("restore")))).toBe("denied")
     await withRecords({ admin: true }, (records) => records.set("restore", undefined))
     expect(await db.checkIndexes(restored)).toMatchObject({ rows: 1, entries: 1, faults: 0 })
