@@ -58,7 +58,10 @@ test(
     expect(await programs.ctl(...admin, "backup", "followed", "--forget")).toMatchObject({ code: 0 })
 
     await order(db)
-    expect(await scheduler.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has all acknowledged writes") })
+    expect(await scheduler.stop()).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("has all acknowledged writes")
+    })
     expect(await rowsIn(programs.at("own"))).toBe(3)
   },
   timeoutMs
