@@ -38,7 +38,7 @@ const restored = async ({ name, shared }: Side, from: string, options: { at?: bi
   return { entries, pairs: await rawKeysOf(copy, name) }
 }
 
-/** Nothing may write during a restore. Readers may see a part of the backup, and must end with all of it. */
+/** Nothing may write during a restore. Reads are refused meanwhile, and watches and live queries must end with all rows. */
 const restoreBesideReaders = async (
   db: Database,
   folder: string,
@@ -55,6 +55,11 @@ const restoreBesideReaders = async (
       all.filter(([key]) => keys.has(String(key)))
     )
   }
+  /** A read is refused, or sees the database before or after the restore. */
+  const checkWhole = async (what: string, reading: Promise<Items>, all: Items) => {
+    const got = await reading.catch((error) => (error.code === "half-restored" ? [] : Promise.reject(error)))
+    if (got.length > 0) same(`${what} during a restore`, got, all)
+  }
   const table = db.in(definition)
   const watch = table.watch()
   await watch.ready
@@ -67,8 +72,8 @@ const restoreBesideReaders = async (
   }
   const read = async () => {
     for (let pauseMs = 1; !isOver; pauseMs++) {
-      checkPart("list", await table.list().toArray(), entries)
-      checkPart("scan", await rawKeysOf(db, definition.name), pairs)
+      await checkWhole("list", table.list().toArray(), entries)
+      await checkWhole("scan", rawKeysOf(db, definition.name), pairs)
       await Bun.sleep(pauseMs)
     }
   }
