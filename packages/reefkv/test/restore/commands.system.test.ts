@@ -26,7 +26,7 @@ test("a wrong clear() is undone by a program and by ctl, and a wrong key restore
   expect(existsSync(files.at("new.db"))).toBe(false)
   expect(await restore(at.toISOString())).toMatchObject({
     code: 0,
-    text: expect.stringContaining("Raw keys are as of")
+    text: expect.stringContaining(`keys restored from ${to}, as of ${at.toISOString()}`)
   })
   await using restored = await open(files.at("new.db"))
   expect(await look(restored)).toMatchObject({ rows: 2, counter: 2 })

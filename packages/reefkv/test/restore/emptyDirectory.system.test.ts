@@ -30,8 +30,9 @@ test(
 
     const unused = { ...options, backup: { to: files.at("unused"), restoreIfEmpty: true } }
     await (await open(files.at("other"), unused)).close()
-    await using other = await open(files.at("other"), options)
+    const other = await open(files.at("other"), options)
     expect(await look(other)).toMatchObject({ rows: 0 })
+    await expect(other.close()).rejects.toThrow("is the archive of another database")
   },
   timeoutMs
 )

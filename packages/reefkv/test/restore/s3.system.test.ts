@@ -76,7 +76,7 @@ describe.skipIf(minioPath === undefined)(withMinio("a continuous backup in S3"),
         }
       })
       const backup = { to, s3: { ...minio.s3, endpoint: proxy.url.origin }, restoreIfEmpty: true }
-      await using db = await open(":memory:", { backup, onEvent() {} })
+      const db = await open(":memory:", { backup, onEvent() {} })
       expect(await look(db)).toMatchObject({ counter: 3 })
       await expect(order(db)).rejects.toMatchObject({
         reason: "refused",
@@ -84,6 +84,7 @@ describe.skipIf(minioPath === undefined)(withMinio("a continuous backup in S3"),
       })
       const problem = await awaitCondition("the writer's refusal", async () => (await db.backupStatus()).problem)
       expect(problem).toContain("conditional writes")
+      await expect(db.close()).rejects.toThrow("conditional writes")
       expect(written.filter((path) => !path.includes("/.probe-"))).toEqual([])
     },
     timeoutMs

@@ -42,12 +42,13 @@ export class Reader {
     this.last = listed
   }
 
-  /** Compares until `work` has ended. Meanwhile a call may fail, but only for one of these reasons. */
+  /** Compares until `work` has ended. Meanwhile a call may fail, but only with one of these reasons or codes. */
   async compareDuring(work: Promise<unknown>, reasons: ReadonlyArray<string> = []): Promise<void> {
     const compare = () =>
       this.compare().catch((error) => {
-        if (!reasons.includes(error.reason)) throw error
-        this.count(`failed with ${error.reason}`)
+        const cause = [error.reason, error.code].find((one) => reasons.includes(one))
+        if (cause === undefined) throw error
+        this.count(`failed with ${cause}`)
       })
     // Two callers, so that queries also wait for each other.
     await Promise.all([repeatDuring(work, 20, compare), repeatDuring(work, 70, compare)])

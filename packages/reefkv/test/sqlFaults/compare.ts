@@ -118,8 +118,8 @@ export const compareUnderFaults = async (plan: Plan): Promise<void> => {
     await reader.compare()
     if (typeof processes.place !== "string") await awaitReplicas(processes.place)
     count("restore")
-    // After the restore, `list` refuses a timestamp from before its end.
-    await reader.compareDuring(db.restore(backupOf(round)), ["too-old"])
+    // Calls are refused during the restore. After it, `list` refuses a timestamp from before its end.
+    await reader.compareDuring(db.restore(backupOf(round)), ["half-restored", "too-old"])
     await reader.compare()
     for (const step of rng.shuffle(plan.steps)) {
       count(step)
