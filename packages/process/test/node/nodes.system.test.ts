@@ -152,7 +152,8 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
   test("a start with a wrong list, host, port or directory is refused, and changes nothing", async () => {
     await using machines = makeMachines()
     const { directoryOf, refuses, start, stop } = machines
-    await refuses("192.0.2.1 is not an address of this machine", 10, [], { host: "192.0.2.1", peers: undefined })
+    const foreign = { host: "192.0.2.1", peers: undefined, settings: { ...settings, "security.insecure": "true" } }
+    await refuses("192.0.2.1 is not an address of this machine", 10, [], foreign)
 
     const first = [11, 14].map((machine) => start(machine, [11, 12, 14]))
     for (const machine of [11, 14]) {

@@ -54,7 +54,7 @@ export const accepted: ReadonlyArray<Accepted> = [
         previousStep.events.includes(today.replace('{type: "index-unused"', '{type: "value-not-stored"')))
   },
   {
-    change: "a read fails if the row lacks a required field",
+    change: "fails if its value lacks a required field",
     example: "deploys/zodMini/3",
     covers: ({ at, previous, today, traits }) =>
       at === "events"
