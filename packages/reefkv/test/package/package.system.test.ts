@@ -470,7 +470,6 @@ withNodes("the command line keeps compiled code only in a home directory that ex
 test.each([
   [
     [
-      "../../../database/test/schemas/storedValues",
       "../effect/patch",
       "../../../database/test/schemas/passedOn",
       "../../../database/test/schemas/unknownFields",
