@@ -5,6 +5,7 @@
  */
 import * as asyncHooks from "node:async_hooks"
 import { createRequire } from "node:module"
+import type { AnyFunction } from "./Patches.ts"
 
 /** The kind of pending work. An immediate ends in the next event-loop tick. Work in a thread takes an unknown time. */
 export type WorkKind = "immediate" | "thread"
@@ -67,7 +68,9 @@ const watchOnNode = (isInStep: () => boolean): UnseenWork => {
     // Tracking promises would make a run slow. Older versions of Node ignore this option.
     trackPromises: false,
     init: (id: number, type: string, _: number, resource: object): void => {
-      if (type !== "PROMISE" && isInStep() && mayEnd.test(type)) started.set(id, { type, resource })
+      if (type === "PROMISE" || !isInStep()) return
+      if (type === "ZLIB") onEachWrite(resource, () => started.set(id, { type, resource }))
+      else if (mayEnd.test(type)) started.set(id, { type, resource })
     },
     before: (id: number): void => void started.delete(id)
   }
@@ -88,4 +91,16 @@ const watchOnNode = (isInStep: () => boolean): UnseenWork => {
     },
     close: () => void hook.disable()
   }
+}
+
+/**
+ * A zlib handle lasts for many requests to the thread pool, and each `write` starts one. In Node 26.15, functions such
+ * as `gzip` write to the handle directly, so the `_transform` of their stream does not see the work.
+ */
+const onEachWrite = (handle: object, notice: () => void): void => {
+  const write: AnyFunction = Reflect.get(handle, "write")
+  Reflect.set(handle, "write", (...args: Array<unknown>): unknown => {
+    notice()
+    return Reflect.apply(write, handle, args)
+  })
 }

@@ -6,7 +6,7 @@ import files from "node:fs/promises"
 import { clearTimeout as clearNamed, setTimeout as setNamed } from "node:timers"
 import { setInterval as every, setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises"
 import { promisify } from "node:util"
-import { gzip } from "node:zlib"
+import { brotliCompress, gunzip, gzip } from "node:zlib"
 import { collection, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"
 
@@ -17,7 +17,15 @@ const mails = queue("mails", { value: unchecked() })
 const values = []
 // Deno tells nothing about the work of a saved function.
 const savedScrypt = globalThis.Deno === undefined ? promisify(scrypt) : async () => {}
-const savedGzip = promisify(gzip)
+const [savedGzip, savedGunzip, savedBrotli] = [gzip, gunzip, brotliCompress].map((work) => promisify(work))
+
+/** No other work runs the event loop here, so the process would hang at a call that the simulation does not see. */
+const compress = async () => {
+  const text = "many chunks ".repeat(20_000)
+  assert.equal(String(await savedGunzip(await savedGzip(text))), text)
+  await savedBrotli("text")
+  await assert.rejects(savedGunzip("not compressed"), /header/)
+}
 
 const shop = async (db, { name }) => {
   const startMs = performance.now()
@@ -60,6 +68,7 @@ export const runSimulation = async () => {
   assert.equal(seeds.length, 2)
   writeFileSync("hashes.json", JSON.stringify(seeds.map((seed) => ({ ...seed, values }))))
   assert.equal(await sleep(1, "real"), "real")
+  await simulate({ seed: 1, faults: false, timeLimit: "1s", processes: { compress } })
 
   // Some runtimes load a module without a turn of the event loop, and then the run passes.
   const processes = { ada: () => import("./unloaded.mjs") }
