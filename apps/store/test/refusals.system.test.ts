@@ -10,6 +10,7 @@ import {
   directoryBytes,
   type Flags,
   flagArgs,
+  freeAddresses,
   makeWorkplace,
   startCluster,
   type Workplace
@@ -276,10 +277,16 @@ describe("a scheduler that does not respond", () => {
       await using cluster = await startCluster({ stores: 0, engine: "memory" })
       await cluster.scheduler.kill()
       const flags = { "pd.endpoints": cluster.scheduler.address, "storage.engine": "memory" }
-      const waiting = [start(cluster.workplace, flags), start(cluster.workplace, flags)] as const
+      const [statusAddr] = freeAddresses(1)
+      const waiting = [
+        start(cluster.workplace, flags),
+        start(cluster.workplace, { ...flags, "server.status-addr": statusAddr })
+      ] as const
       for (const store of waiting) await store.waitForLine(/WARN +the scheduler does not answer, retrying/)
       expect(await waiting[0].stop()).toMatchObject({ code: 0 })
       expect(waiting[0].lines.filter(({ text }) => text.includes("does not answer"))).toHaveLength(1)
+      const ready = await fetch(`http://${statusAddr}/ready`)
+      expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("waits for its scheduler")])
       await cluster.scheduler.restart()
       await waiting[1].waitForLine(/INFO +the scheduler answers again/)
       await waiting[1].waitForLine(/^store \d+ of cluster \d+ listening on /)

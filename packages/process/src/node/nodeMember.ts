@@ -135,7 +135,7 @@ const movePollMs = 50
 
 /**
  * Waits while the scheduler finds out whether its directory was moved or copied. The store of a copy must not start,
- * because it has the id of its original and the addresses of the other stores.
+ * because it has the id of its original, and would register in its place.
  */
 const untilMoved = Effect.fnUntraced(function* (server: () => MemberServer["Service"]) {
   while (server().isMoving?.() === true) yield* Effect.sleep(movePollMs)

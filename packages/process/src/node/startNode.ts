@@ -154,8 +154,8 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const plan = planOfMemory(values.storage.memory, values.node.stores)
   const member = yield* Effect.provideService(startNodeMember(values, parts, dashboardFiles), Memory, plan)
   const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
-  // A store that has run before starts without waiting for a scheduler leader, because it can serve its regions without
-  // one. A new store waits, so that it does not register with a cluster that refuses the node.
+  // A store that has run before opens its ports at once, so that its status says what it waits for. A new store starts
+  // only when a scheduler leads, so that it does not register with a cluster that refuses the node.
   const starting = member.mayStartStore.pipe(
     Effect.andThen(prepareNodeFolder(parts.store.storage)),
     Effect.andThen(Layer.build(storeProcess(parts.store, parts.address, tenure, member.localTso))),

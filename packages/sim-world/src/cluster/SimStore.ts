@@ -49,7 +49,6 @@ const otherStoreAnswerMs = 200
  * exceed the memory limit.
  */
 const blockLimits = { rowsMax: 12, rowsMin: 2, changedMax: 4, bytesMax: 12_000 }
-const aloneAfterMs = 1_000
 export const ttlCheckPollIntervalMs = 300
 
 export interface StoreEnvironment {
@@ -133,7 +132,6 @@ export class SimStore {
    * A scenario uses this to pause the process between the lease check and the allocation.
    */
   checkedTso: LocalTso | undefined
-  private hasStartedAlone = false
   private readonly env: StoreEnvironment
   /** The number of scans that were answered from blocks. Each such scan was compared with a plain scan. */
   scansCompared = 0
@@ -152,15 +150,11 @@ export class SimStore {
   start(): void {
     if (this.host.phase !== "down" || !this.wanted || this.held) return
     this.beside?.start()
-    this.hasStartedAlone = false
     const isTombstone = this.env.isTombstone(this.storeId)
     // A store warns each time its scheduler does not answer, which is normal in a run.
     this.host.start(Effect.provideService(this.program(), References.MinimumLogLevel, "Error"), {
       onStarted: (storeId) => {
-        // A removed store must not start. The exception is a store that started without reaching its scheduler, which
-        // is refused later.
-        if (isTombstone && !this.hasStartedAlone)
-          this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
+        if (isTombstone) this.env.world.fail(`store ${storeId} is a tombstone and could start again`)
         this.storeId = storeId
         this.env.world.log(`${this.host.name} is store ${storeId}`)
         this.env.onRunning(this)
@@ -214,8 +208,7 @@ export class SimStore {
   private onEnd(cause: Cause.Cause<unknown>): void {
     const { world } = this.env
     const error = Cause.squash(cause)
-    const isRefusedLate = this.hasStartedAlone && error instanceof EngineError && error.reason === "other-store"
-    if (this.leaving && (isRefusal(error) || isRefusedLate)) {
+    if (this.leaving && isRefusal(error)) {
       this.comebacksRefused++
       world.log(`${this.host.name} ends: it was removed`)
       this.kill(false)
@@ -262,12 +255,7 @@ export class SimStore {
         Context.add(SchedulerClient, {
           ...(env.isCollecting && reportResolved ? { reportResolved } : {}),
           ...asking,
-          storeHeartbeat: (stats) => client.storeHeartbeat(isHandingOver ? { ...stats, isStopping: true } : stats),
-          belongTo: (clusterId) => {
-            self.hasStartedAlone = true
-            env.world.log(`${host.name} starts without its scheduler`)
-            client.belongTo?.(clusterId)
-          }
+          storeHeartbeat: (stats) => client.storeHeartbeat(isHandingOver ? { ...stats, isStopping: true } : stats)
         }),
         Context.add(CpuMeter, () => self.cpu?.()),
         Context.add(StoreEvents, { listening: () => true, emit: (event: StoreEvent) => env.onEvent(self, event) })
@@ -276,7 +264,6 @@ export class SimStore {
         config: env.config,
         meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0", ...env.record }),
         apiVersion: env.apiVersion,
-        aloneAfterMs,
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,
           ...(env.hasProductionTimes ? {} : { gcAskMs, resolveEveryMs, ttlCheckPollIntervalMs }),

@@ -55,7 +55,7 @@ export class BootstrapError extends Data.TaggedError("BootstrapError")<{
 
 const initialEpoch: metapb.RegionEpoch = { confVer: 1, version: 1 }
 
-export const retryPauses = Schedule.min([Schedule.exponential("100 millis", 1.5), Schedule.spaced("3 seconds")])
+const retryPauses = Schedule.min([Schedule.exponential("100 millis", 1.5), Schedule.spaced("3 seconds")])
 
 /**
  * Retries until the scheduler answers, without a limit: a store may start before its scheduler. An error that the scheduler

@@ -9,7 +9,7 @@ import { isProvenDamage } from "./unreadable.ts"
 
 export const markGroupId = 0
 
-/** `forgottenBelow` normally comes from the scheduler. It is stored with the mark for starts without the scheduler. */
+/** `forgottenBelow` comes from the scheduler. It is stored for release 0.13, which can start without its scheduler. */
 type StoredRun = StoreMark & Pick<metapb.StoreRun, "forgottenBelow">
 
 /** The mark of a new directory, or of a directory that was written without marks. It is lower than every other mark. */

@@ -10,8 +10,6 @@ export class Run {
   /** The run as heartbeats report it. Its mark is always durable already. */
   report: metapb.StoreRun
   isWitnessed: boolean
-  /** The store has started without its scheduler, and sends no heartbeats before it has registered: see disk/startAlone.ts. */
-  isAlone = false
   /** True if the log was written since the mark was last raised. */
   hasAppended = false
   /** True if this pass must write the next mark, because a heartbeat is waiting for it. */

@@ -54,7 +54,6 @@ export interface OneStoreOptions {
   /** Two processes of one store differ in their seed, and may differ in their address. */
   readonly seed?: number
   readonly address?: string
-  readonly aloneAfterMs?: number
   /** Called synchronously for each event. */
   readonly onEvent?: (event: StoreEvent, engine: EngineService) => void
   /** Replace parts of the services, so that they fail, wait, or are watched. */
@@ -153,8 +152,7 @@ export const startOneStore = Effect.fnUntraced(function* (
   )
   const scope = yield* Scope.fork(yield* Effect.scope)
   const building = yield* layerStore({
-    store: metapb.Store.create({ address: options.address ?? "store" }),
-    aloneAfterMs: options.aloneAfterMs
+    store: metapb.Store.create({ address: options.address ?? "store" })
   }).pipe(
     Layer.provideMerge(services),
     Layer.build,

@@ -32,6 +32,8 @@ interface WithHeader {
 
 export interface SchedulerCalls {
   readonly leader: Effect.Effect<PdLeader, SchedulerError>
+  /** Why the last call got no answer, or undefined if it got one. */
+  readonly whyUnanswered: () => string | undefined
   /**
    * Calls a unary method. Set `repeatable` to false if a second run would have a different effect than the first.
    * `mayWait` doubles the timeout, for PutStore, whose response the scheduler may delay.
@@ -52,6 +54,7 @@ const isUnanswered = (error: GrpcError): boolean => isTransient(error) || error.
 export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => {
   /** The result of the last call. Only a change is logged. */
   let last: "answered" | "unavailable" | "clusterMismatch" = "answered"
+  let lastFailure = ""
   const answered = (address: string): Effect.Effect<void> => {
     if (last === "answered") return Effect.void
     last = "answered"
@@ -61,6 +64,7 @@ export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => 
     const message = text.replace(NO_NOTE, "")
     const isNew = reason !== last
     last = reason
+    lastFailure = message
     if (isNew && reason === "unavailable") {
       yield* Effect.logWarning(`the scheduler does not answer, retrying: ${message}`)
     } else if (isNew) yield* Effect.logError(message)
@@ -114,5 +118,5 @@ export const makeSchedulerCalls = (connection: PdConnection): SchedulerCalls => 
     }
   })
 
-  return { leader: leaderFor("GetMembers"), call }
+  return { leader: leaderFor("GetMembers"), call, whyUnanswered: () => (last === "answered" ? undefined : lastFailure) }
 }

@@ -23,7 +23,7 @@ const detourNotice = (leaderAddress: string): Notice => ({
 export const schedulerClientOver = Effect.fnUntraced(function* (
   connection: PdConnection
 ): Effect.fn.Return<SchedulerClientService, never, Scope.Scope> {
-  const { call, leader } = makeSchedulerCalls(connection)
+  const { call, leader, whyUnanswered } = makeSchedulerCalls(connection)
   const heartbeats = yield* makeHeartbeatStream(connection)
   /**
    * The last rejection of a heartbeat that was logged. Each message is logged only once, because a removed store keeps
@@ -56,7 +56,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       const known = connection.clusterId()
       return known === undefined ? Effect.map(leader, ({ clusterId }) => clusterId) : Effect.succeed(known)
     }),
-    belongTo: connection.belongTo,
+    whyUnanswered,
     isBootstrapped: Effect.map(
       call(methods.IsBootstrapped, (header) => ({ header })),
       (reply) => reply.bootstrapped

@@ -54,11 +54,10 @@ const impatience = {
 }
 
 export const makeAddressBook = Effect.fnUntraced(function* (
-  scheduler: Pick<SchedulerClientService, "getStore">,
-  saved: ReadonlyArray<readonly [StoreId, string]> = []
+  scheduler: Pick<SchedulerClientService, "getStore">
 ): Effect.fn.Return<AddressBook> {
   /** The last known addresses, the oldest first. */
-  const last = new Map(saved)
+  const last = new Map<StoreId, string>()
   /**
    * The stores whose address came from `learn` and has not been used since. Their next lookup does not ask the
    * scheduler, so that an election does not wait for a scheduler that died together with the region's leader.

@@ -70,6 +70,30 @@ export const olderCopies: Scenarios = {
       untilRepaired(s, store, { a: "2" })
     }
   },
+  "older-copy-waits-for-the-scheduler": {
+    what: "an older copy that starts while no scheduler answers elects nobody, and is replaced when one does",
+    plot: (s, { store: leader, followers: [store, behind] }) => {
+      const schedulers = s.cluster.scheduler.processes
+      s.put("a", "1")
+      s.holds(behind, "a", "1")
+      const copy = store.disk.disk.fork()
+      s.isolate(behind)
+      s.put("a", "2")
+      s.forMs(reportedMs)
+      for (const one of [leader, store]) s.kill(one)
+      victim(s, store).disk.putBack(copy)
+      s.heal()
+      for (const scheduler of schedulers) scheduler.kill(false)
+      store.start()
+      s.forMs(8_000)
+      s.assert(s.leads("a") === undefined, "a leader was elected with the vote of the copy")
+      for (const scheduler of schedulers) scheduler.start()
+      s.start(leader)
+      s.until("the copy runs", () => store.running?.storage !== undefined, 10_000)
+      s.mustGet("a", "2")
+      untilRepaired(s, store, { a: "2" })
+    }
+  },
   "older-copy-found-by-leaders": {
     what: "leaders find a copy that is younger than the last mark which the scheduler received",
     plot: (s, { followers: [store] }) => {

@@ -322,23 +322,22 @@ export const crashes: Scenarios = {
     }
   },
   "stores-restart-without-scheduler": {
-    what: "stores that restart while the scheduler is away serve their regions, and register when it is back",
+    what: "stores that restart while the scheduler is away wait for it, and serve when it is back",
     plot: (s) => {
       const { scheduler } = s.cluster
       s.put("k", "1")
       scheduler.kill(s.rng.chance(0.5))
       for (const store of s.stores) store.kill(s.rng.chance(0.5))
       for (const store of s.stores) store.start()
-      s.until("all stores run", () => s.stores.every(({ running }) => running?.storage !== undefined))
+      s.forMs(8_000)
+      s.assert(
+        s.stores.every(({ running }) => running?.handle.phase !== "running"),
+        "a store runs that the scheduler has not checked"
+      )
+      scheduler.start()
+      s.until("all stores run", () => s.stores.every(({ running }) => running?.storage !== undefined), 10_000)
       for (const store of s.stores) s.holds(store, "k", "1")
       s.put("k", "2")
-      scheduler.start()
-      s.until(
-        "all stores have registered",
-        () => s.stores.every(({ running }) => running?.handle.services.run.isAlone === false),
-        10_000
-      )
-      s.put("k", "3")
     }
   },
   "ticks-after-a-pause": {
