@@ -278,3 +278,17 @@ test("plugins and fields that are added later work on existing rows, beside the 
 test("a database that was not awaited is refused", () => {
   expect(() => reefkvAdapter(Promise.resolve(db) as never)).toThrow("the argument must be a database")
 })
+
+test("a field without an index is found by a long text or an array, and an indexed one reads no row for it", async () => {
+  const fields = { text: { type: "string" }, roles: { type: "string[]" }, code: { type: "string", unique: true } }
+  const { add, ids } = adapterWith({ note: { fields } })
+  const long = "x".repeat(20_000)
+  await add("note", { id: "long", text: long, roles: ["admin"], code: "a" })
+  await add("note", { id: "short", text: "x", roles: ["guest"], code: "b" })
+  expect(await ids("note", is("text", long))).toEqual(["long"])
+  expect(await ids("note", is("id", "long"), is("text", long))).toEqual(["long"])
+  expect(await ids("note", is("text", [long, "x"], { operator: "in" }))).toEqual(["long", "short"])
+  expect(await ids("note", is("text", long, or), is("code", "b", or))).toEqual(["long", "short"])
+  expect(await ids("note", is("roles", ["admin"]))).toEqual(["long"])
+  expect(await rowsReadBy(async () => expect(await ids("note", is("code", long))).toEqual([]))).toBe(0)
+})
