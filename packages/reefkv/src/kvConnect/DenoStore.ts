@@ -16,7 +16,8 @@ import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade
 import { type Changes, changesUnder, pageBytesMax, realClock } from "@reefkv/database/internal"
 import { join, packKey } from "@reefkv/format"
 import { compareBytes, denokv } from "@reefkv/wire"
-import { isArithmetic, Refusal, VERSIONSTAMP_BYTES } from "./requests.ts"
+import { calculate } from "./arithmetic.ts"
+import { isArithmetic, VERSIONSTAMP_BYTES } from "./requests.ts"
 
 const name = new TextEncoder().encode("deno-kv")
 const rows = packKey([name, 0n])
@@ -37,7 +38,7 @@ interface Row {
 
 const HEADER_BYTES = 17
 
-const encodeRow = (value: denokv.KvValue, timestamp: bigint, expireAtMs: number): Uint8Array => {
+const encodeRow = (value: Pick<Row, "data" | "encoding">, timestamp: bigint, expireAtMs: number): Uint8Array => {
   const bytes = new Uint8Array(HEADER_BYTES + value.data.length)
   const view = new DataView(bytes.buffer)
   view.setUint8(0, value.encoding)
@@ -70,7 +71,7 @@ const versionstampOf = (timestamp: bigint): Uint8Array => {
 const entryOf = (key: Uint8Array, { data, encoding, versionstamp }: Row): denokv.KvEntry =>
   denokv.KvEntry.create({ key, value: data, encoding, versionstamp })
 
-const { AtomicWriteStatus, MutationType, SnapshotReadStatus, ValueEncoding } = denokv
+const { AtomicWriteStatus, MutationType, SnapshotReadStatus } = denokv
 
 /** The most expired rows that one transaction deletes. */
 const SWEEP_PAGE = 256
@@ -186,7 +187,7 @@ const apply = async (txn: KvTransaction, mutation: denokv.Mutation, timestamp: b
   }
   const written = isSequential(mutation) ? join(key, suffixOf(timestamp)) : key
   const expireAtMs = Math.max(0, mutation.expireAtMs)
-  const result = isArithmetic(mutation) ? await calculate(txn, mutation, value) : value
+  const result = isArithmetic(mutation) ? calculate(decodeRow(await txn.get(rowOf(key))), mutation, value) : value
   txn.put(rowOf(written), encodeRow(result, timestamp, expireAtMs))
   if (expireAtMs > 0) txn.put(join(expiryOf(expireAtMs), written), new Uint8Array())
 }
@@ -195,29 +196,6 @@ const apply = async (txn: KvTransaction, mutation: denokv.Mutation, timestamp: b
 const suffixOf = (timestamp: bigint): Uint8Array => {
   const text = versionstampOf(timestamp).toHex()
   return Buffer.concat([Buffer.of(2), Buffer.from(text), Buffer.of(0)])
-}
-
-const integerOf = (data: Uint8Array): bigint =>
-  new DataView(data.buffer, data.byteOffset, data.byteLength).getBigUint64(0, true)
-
-const calculate = async (
-  txn: KvTransaction,
-  { key, mutationType }: denokv.Mutation,
-  value: denokv.KvValue
-): Promise<denokv.KvValue> => {
-  const row = decodeRow(await txn.get(rowOf(key)))
-  if (row === undefined) return value
-  if (row.encoding !== ValueEncoding.VE_LE64) {
-    throw new Refusal(400, "sum, min and max need a stored value of the type Deno.KvU64")
-  }
-  const before = integerOf(row.data)
-  const operand = integerOf(value.data)
-  const data = new Uint8Array(8)
-  const result = new DataView(data.buffer)
-  // Sums wrap around, as setBigUint64 keeps the low 64 bits.
-  if (mutationType === MutationType.M_SUM) result.setBigUint64(0, before + operand, true)
-  else result.setBigUint64(0, before < operand === (mutationType === MutationType.M_MIN) ? before : operand, true)
-  return denokv.KvValue.create({ data, encoding: ValueEncoding.VE_LE64 })
 }
 
 /** Deletes one page of expired rows. Returns true if there may be more. */

@@ -22,13 +22,17 @@ const isHttp2 = (first: Uint8Array): boolean => first[0] === 0x50 && first[1] ==
 /** The kernel probes a connection without traffic for this long, and closes it if the client does not respond. */
 const tcpKeepaliveMs = 60_000
 
+/** The flow-control window of HTTP/2. It fits the largest write, which the default of 64 KiB would stop 12 times. */
+const windowBytes = 2 ** 20
+
 export const listen = async (
   host: string,
   port: number,
   onRequest: (request: Request, response: Response) => void
 ): Promise<Listening> => {
   const http1 = createHttp1(onRequest)
-  const http2 = createHttp2(onRequest)
+  const http2 = createHttp2({ settings: { initialWindowSize: windowBytes } }, onRequest)
+  http2.on("session", (session) => session.setLocalWindowSize(windowBytes))
   const sockets = new Set<Socket>()
   const room = new DescriptorRoom()
   const server = createServer((socket) => {

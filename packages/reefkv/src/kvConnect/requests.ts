@@ -86,7 +86,6 @@ const checkMutation = (mutation: denokv.Mutation): void => {
   refuseIf(!encodings.includes(value.encoding), `unknown encoding of a value ${value.encoding}`)
   const isInteger = value.encoding === ValueEncoding.VE_LE64
   refuseIf(isInteger && value.data.length !== 8, "an integer has 8 bytes")
-  refuseIf(isArithmetic(mutation) && !isInteger, "sum, min and max need a value of the type Deno.KvU64")
 }
 
 export const parseWrite = (body: Uint8Array): denokv.AtomicWrite => {

@@ -1,8 +1,11 @@
 /** The server for KV Connect, used by the client that Deno publishes for other runtimes. package.system.test.ts uses Deno itself. */
 import { afterAll, describe, expect, spyOn, test } from "bun:test"
+import { once } from "node:events"
+import { connect as connectHttp2 } from "node:http2"
 import { type Kv, type KvService, KvU64, makeLimitedV8Serializer, openKv } from "@deno/kv"
 import { denokv } from "@reefkv/wire"
-import { open } from "../../src/index.ts"
+import { KvError, open } from "../../src/index.ts"
+import { DenoStore } from "../../src/kvConnect/DenoStore.ts"
 import { serveKvConnect } from "../../src/kvConnect.ts"
 
 const token = "a token of this test"
@@ -227,4 +230,30 @@ test("a misspelt option is refused, because the server would accept every token"
   await using own = await open()
   const serving = serveKvConnect(own, { port: 0, accessToken: "secret" } as object).then((started) => started.close())
   await expect(serving).rejects.toThrow("unknown option accessToken")
+})
+
+test.each([
+  ["denied", undefined, 403],
+  ["refused", undefined, 400],
+  ["invalid-argument", undefined, 400],
+  ["undetermined", undefined, 400],
+  ["refused", "half-restored", 503],
+  ["unavailable", undefined, 503],
+  ["deadline", undefined, 503],
+  ["conflict", undefined, 503],
+  ["closed", undefined, 503]
+])("clients retry only an error that can pass: %s (%p) has the status %d", async (reason, code, status) => {
+  using _ = spyOn(DenoStore.prototype, "write").mockRejectedValue(new KvError({ reason, code, message: "the cause" }))
+  const request = { method: "POST", headers: { authorization: `Bearer ${token}` }, body: '{"supportedVersions":[3]}' }
+  const { databaseId } = await (await fetch(server.url, request)).json()
+  const headers = { ...request.headers, "x-denokv-version": "3", "x-denokv-database-id": databaseId }
+  const response = await fetch(`${server.url}/v2/atomic_write`, { method: "POST", headers })
+  expect([response.status, await response.text()]).toEqual([status, "the cause"])
+})
+
+test("HTTP/2 lets a client send the largest write without a pause", async () => {
+  const session = connectHttp2(server.url)
+  const [settings] = await once(session, "remoteSettings")
+  session.close()
+  expect(settings.initialWindowSize).toBeGreaterThan(819_200)
 })
