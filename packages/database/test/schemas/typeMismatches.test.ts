@@ -356,16 +356,18 @@ test("zod's slugify excuses nothing, and an intersection with an overwrite still
   expect(pathsIn(both, { name: "tea" })).toEqual([])
 })
 
-test("zod's own overwrites are known whatever their source is, and no overwrite is called", () => {
+test("an overwrite that tidies is known whatever its source is, and any other is tried only once", () => {
   // A minifier or a new version of zod changes the source.
-  const renamed = (text: string) => `${text}`.trim()
-  const slug = z.string().overwrite(renamed)
-  expect(pathsIn(z.object({ slug }), {})).toEqual([])
-  const ofOtherZod = z.string().overwrite(renamed)
-  Object.defineProperty(ofOtherZod, "slugify", { value: () => z.string().overwrite(renamed) })
-  expect(pathsIn(z.object({ slug: ofOtherZod }), {})).toEqual(["slug"])
-  const ofProgram = z.string().overwrite(() => expect.unreachable())
-  expect(pathsIn(z.object({ slug: ofProgram.slugify() }), {})).toEqual([])
+  const renamed = z.string().overwrite((text) => `${text}`.trim())
+  expect(pathsIn(z.object({ slug: renamed }), {})).toEqual(["slug"])
+  for (const form of ["NFC", "NFD", "NFKC", "NFKD"])
+    expect(pathsIn(z.object({ slug: z.string().normalize(form) }), {})).toEqual(["slug"])
+
+  let calls = 0
+  const ofProgram = z.string().overwrite((text) => `${text}${calls++}`)
+  const blankIsNull = z.string().overwrite((text) => text.trim() || null)
+  for (const slug of [ofProgram, ofProgram.slugify(), blankIsNull]) expect(pathsIn(z.object({ slug }), {})).toEqual([])
+  expect(calls).toBe(1)
 })
 
 test("the overwrites of zod/mini excuse nothing", () => {
