@@ -230,9 +230,9 @@ export class Copier {
     const isEmpty = Object.keys(value).length === 0 && (classOf(value) ?? "Object") !== "Object"
     const isIterable = Symbol.iterator in value || Symbol.asyncIterator in value
     if (isEmpty || isIterable || kind !== "Object") this.refuseClass(value)
-    for (const name in value) {
-      const isLost = !Object.hasOwn(value, name) && typeof Reflect.get(value, name) !== "function"
-      if (isLost) this.refuse(`the inherited property ${name} would be lost`)
+    for (const name of inheritedProperties(Object.getPrototypeOf(value))) {
+      if (!Object.hasOwn(value, name))
+        this.refuse(`the inherited property ${name} would be lost, because a read returns a plain object`)
     }
     return this.properties(value)
   }
@@ -283,6 +283,27 @@ const isEnumerable = (value: object, name: PropertyKey): boolean =>
   Object.prototype.propertyIsEnumerable.call(value, name)
 
 const classOf = (value: object): string | undefined => Object.getPrototypeOf(value)?.constructor?.name
+
+const inherited = new WeakMap<object, ReadonlyArray<string>>()
+
+/**
+ * The getters and the enumerable data of a prototype and its bases. The type of an instance promises them, and a plain
+ * object would give undefined without an error. A name with `~` is a library's internal mark, as in Effect's classes.
+ */
+const inheritedProperties = (prototype: object | null): ReadonlyArray<string> => {
+  if (prototype === null) return []
+  let names = inherited.get(prototype)
+  if (names === undefined) {
+    const own = Object.entries(Object.getOwnPropertyDescriptors(prototype))
+      .filter(([name, { enumerable, get, value }]) =>
+        get ? name !== "__proto__" && !name.startsWith("~") : enumerable && typeof value !== "function"
+      )
+      .map(([name]) => name)
+    names = [...own, ...inheritedProperties(Object.getPrototypeOf(prototype))]
+    inherited.set(prototype, names)
+  }
+  return names
+}
 
 const privateFields = new WeakMap<object, boolean>()
 

@@ -125,6 +125,12 @@ class Account {
     return this.#cents
   }
 }
+class Locked {
+  failures = 5
+  get isLocked() {
+    return this.failures >= 3
+  }
+}
 class Bag {
   items = [1];
   *[Symbol.iterator]() {
@@ -142,6 +148,8 @@ test.each(
     [Object.assign(new Date(0), { zone: "UTC" }), "the property zone of the Date would be lost"],
     [Object.assign(/a/g, { lastIndex: 1 }), "the lastIndex of a RegExp"],
     [Object.create({ inherited: 1 }), "the inherited property inherited would be lost"],
+    [new Locked(), "the inherited property isLocked would be lost"],
+    [new (class extends Locked {})(), "the inherited property isLocked would be lost"],
     [new Account(), "the content of a Account"],
     [new Bag(), "the content of a Bag"],
     [Object("text"), "the content of a String"],
@@ -178,18 +186,13 @@ test("keys and indexed values are read back", async () => {
   }
 })
 
-test("an index has what is stored, not what a getter of the class says", async () => {
-  class User {
-    id = 1
-    get name() {
-      return "Ada"
-    }
-  }
-  const users = db.in(collection("getters", { key: [Number], value: unchecked<User>(), unique: ["name"] }))
-  await users.put([1], new User())
+test("an index has what is stored, not what a hidden property says", async () => {
+  const user = () => Object.defineProperty({ id: 1 }, "name", { get: () => "Ada" })
+  const users = db.in(collection("getters", { key: [Number], value: unchecked(), unique: ["name"] }))
+  await users.put([1], user())
   await users.delete(1)
-  await users.put([2], new User())
-  expect(await users.get(2)).toEqual({ id: 1 } as User)
+  await users.put([2], user())
+  expect(await users.get(2)).toEqual({ id: 1 })
 })
 
 const wraps: Record<string, (inner: unknown) => unknown> = {
