@@ -2,9 +2,9 @@
 
 import { checkOptions, checkSet, isOfCallback } from "@reefkv/client/internal"
 import { errorIn, msMax } from "@reefkv/database/internal"
-import { collection, type Database, type PutOptions, unchecked } from "@reefkv/database/internal/api"
+import type { Database } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
-import { deletePrefix } from "./keyValueAdapters/stringKeys.ts"
+import { keyvEntries, prefixOf, type Scope } from "./keyValueAdapters/KeyvEntries.ts"
 
 export interface KeyvStoreOptions {
   /** The collection for the entries. Default `"keyv"`. */
@@ -12,19 +12,21 @@ export interface KeyvStoreOptions {
 }
 
 /**
- * The storage adapter that Keyv calls. Keyv puts the namespace in front of each key. The adapter has no `deleteMany`,
- * because Keyv 5 and Keyv 6 expect different results from that method. Both call `delete` instead.
+ * The storage adapter that Keyv calls. Keyv 5 puts the namespace in front of each key, and gives a `ttl` in
+ * milliseconds. Keyv 6 gives the key alone, and the time of expiry.
  */
 export interface KeyvStore {
-  /** Keyv 5 sets this property, and `clear` uses it. */
+  /** Keyv sets this property. */
   namespace?: string | undefined
+  /** Only Keyv 6 reads this property. From then on, the adapter follows the conventions of Keyv 6. */
+  readonly capabilities: { readonly expires: true }
   // Keyv and its tests keep settings of their own here.
   readonly opts: Record<string, unknown>
   /** Each Keyv instance calls this method once. The adapter emits no events. */
   on(event: string, listener: (...values: Array<never>) => void): KeyvStore
   get<Value>(key: string): Promise<Value | undefined>
   getMany<Value>(keys: Array<string>): Promise<Array<Value | undefined>>
-  set(key: string, value: unknown, ttlMs?: number): Promise<boolean>
+  set(key: string, value: unknown, ttlOrExpires?: number): Promise<boolean>
   has(key: string): Promise<boolean>
   delete(key: string): Promise<boolean>
   clear(): Promise<void>
@@ -35,46 +37,37 @@ export interface KeyvStore {
  * Creates a storage adapter for one Keyv instance: `new Keyv({ store: keyvStore(db) })`. Your program must close the
  * database.
  *
- * `clear` and `iterator` skip the entries of other namespaces. Without a namespace, they skip all keys of the form
- * `a::b`. If several Keyv 5 namespaces share one adapter, `clear` rejects, because it cannot know which namespace is
- * meant.
+ * `clear` and `iterator` cover the entries of the instance's namespace. If instances with different namespaces share
+ * one adapter, it rejects the calls whose namespace it cannot know.
  */
 export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): KeyvStore => {
   const [options = {}] = isOfCallback("keyvStore", [db], rest) ? [] : rest
   checkOptions("keyvStore", options, ["collection"])
   checkSet("keyvStore", options, { collection: 'leave it out to use the collection "keyv"' })
   const { collection: name = "keyv" } = options
-  const entries = collection(name, { key: [String], value: unchecked<unknown>() })
-  const table = db.in(entries)
-  const get = async <Value>(key: string) => (await table.get(key)) as Value | undefined
-  const namespaces = db.in(collection(`${name} namespaces`, { key: [String], value: unchecked<true>() }))
+  const entries = keyvEntries(db, name)
   let namespace: string | undefined
-  let previous: { readonly namespace: string | undefined } | undefined
-  let isSet = false
+  /** The namespace of each Keyv that uses this adapter. A Keyv calls `on`, and then sets its namespace if it has one. */
+  const attached: Array<string | undefined> = []
   let keyvs = 0
-  let recorded: { readonly namespace: string; readonly writing: Promise<void> } | undefined
+  let isSix = false
+  let isAttaching = false
 
-  /**
-   * Records the current namespace in the database. `clear` needs the list of namespaces, because the keys of both `a`
-   * and `a:b` begin with `a:`.
-   */
-  const record = (): Promise<void> | undefined => {
-    if (namespace === undefined) return undefined
-    if (namespace === recorded?.namespace) return recorded.writing
-    // Write without reading first. After a read, the write would begin later than this call, and a `close` in between
-    // would refuse it.
-    const writing = namespaces.put([namespace], true).catch((error: unknown) => {
-      recorded = undefined
-      throw error
-    })
-    recorded = { namespace, writing }
-    return writing
+  const refuseSharing = (): void => {
+    const other = attached.findIndex((one) => one !== attached[0])
+    if (other === -1) return
+    const both = `${shown(attached[0])} and ${shown(attached[other])}`
+    throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
   }
-  const keysOf = async (own: string | undefined): Promise<(key: string) => boolean> => {
-    const inner = (await namespaces.list({ startsWith: prefixOf(own) }).keys()).map(([one]) => prefixOf(one))
-    // Keyv 6 does not pass its namespace to the store, so its namespaces are not recorded. Recognize their keys by `::`
-    // instead.
-    return (key) => !inner.some((prefix) => key.startsWith(prefix)) && (own !== undefined || key.indexOf("::") < 1)
+  const scopeOf = (own = namespace): Scope => {
+    if (isSix) refuseSharing()
+    return { namespace: own ?? "", separator: own && !isSix ? ":" : "::" }
+  }
+  /** The part of a row's key that Keyv leaves to the adapter. */
+  const hiddenOf = (scope: Scope): string => (isSix ? prefixOf(scope) : "")
+  const placed = (key: string): [Scope, string] => {
+    const scope = scopeOf()
+    return [scope, hiddenOf(scope) + key]
   }
 
   const store: KeyvStore = {
@@ -82,48 +75,69 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
       return namespace
     },
     set namespace(next) {
-      if (isSet && next !== namespace) previous = { namespace }
-      isSet = true
       namespace = next
+      // A Keyv 5 with `emitErrors: false` does not call `on`, so each assignment may come from another instance.
+      if (keyvs > 0) attached[attached.length - 1] = next
+      else attached.push(next)
+    },
+    get capabilities() {
+      isSix = isAttaching = true
+      Object.assign(store, batchMethodsOf(store))
+      return { expires: true } as const
     },
     on: () => {
-      keyvs += 1
+      // A program may add a listener of its own. Keyv 6 reads `capabilities` first.
+      if (!isSix || isAttaching) keyvs = attached.push(undefined)
+      isAttaching = false
       return store
     },
     // Keyv 5 iterates only over stores with a dialect that it knows.
     opts: { dialect: "etcd" },
-    get,
-    getMany: async <Value>(keys: Array<string>) =>
-      (await table.getMany(keys.map((key) => [key]))) as Array<Value | undefined>,
-    set: async (key: string, value: unknown, ttlMs?: number) => {
-      await Promise.all([record(), table.put([key], value, ttlOf(ttlMs))])
+    get: async <Value>(key: string) => (await entries.get(...placed(key))) as Value | undefined,
+    getMany: async <Value>(keys: Array<string>) => {
+      const rowKeys = keys.map((key) => placed(key)[1])
+      return (await entries.getMany(scopeOf(), rowKeys)) as Array<Value | undefined>
+    },
+    set: async (key, value, ttlOrExpires) => {
+      // For Keyv 5, a TTL of 0 means no expiry. So does a TTL above `msMax`, because programs pass `Infinity`.
+      const ttlMs = isSix ? (ttlOrExpires ?? Infinity) - Date.now() : ttlOrExpires || Infinity
+      if (ttlMs <= 0) await entries.delete(...placed(key))
+      else await entries.put(...placed(key), value, ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` })
       return true
     },
-    has: async (key: string) => (await table.get(key)) !== undefined,
-    delete: (key: string) => table.delete(key),
+    has: async (key) => (await store.get(key)) !== undefined,
+    delete: async (key) => entries.delete(...placed(key)),
     clear: async () => {
-      // Refuse if several Keyv instances have set different namespaces. A single instance may change its namespace.
-      if (previous !== undefined && keyvs !== 1) {
-        const both = `${shown(previous.namespace)} and ${shown(namespace)}`
-        throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
-      }
-      const own = namespace
-      await deletePrefix(db, entries, prefixOf(own), () => keysOf(own))
+      refuseSharing()
+      await entries.clear(scopeOf())
     },
     iterator: async function* (own) {
-      const isOwn = await keysOf(own)
-      for await (const [[key], value] of table.list({ startsWith: prefixOf(own) })) if (isOwn(key)) yield [key, value]
+      const scope = scopeOf(own)
+      for await (const [[key], value] of entries.list(scope)) yield [key.slice(hiddenOf(scope).length), value]
     }
   }
   return store
 }
 
-/** Keyv 5 writes one colon after the namespace, Keyv 6 two. */
-const prefixOf = (namespace: string | undefined): string => (namespace === undefined ? "" : `${namespace}:`)
+interface BatchMethods {
+  setMany(entries: Array<{ key: string; value: unknown; expires?: number }>): Promise<Array<boolean>>
+  hasMany(keys: Array<string>): Promise<Array<boolean>>
+  deleteMany(keys: Array<string>): Promise<Array<boolean>>
+}
 
-/**
- * Converts Keyv's TTL. A value above `msMax` means no expiry, because programs pass `Infinity` for an entry that does
- * not expire.
- */
-const ttlOf = (ttlMs: number | undefined): PutOptions =>
-  ttlMs === undefined || ttlMs <= 0 || ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` }
+/** Keyv 6 requires these methods. Keyv 5 must not find them, because it expects other arguments and results. */
+const batchMethodsOf = (store: KeyvStore): BatchMethods => ({
+  setMany: (entries) => inChunks(entries, ({ expires, key, value }) => store.set(key, value, expires)),
+  hasMany: async (keys) => (await store.getMany(keys)).map((value) => value !== undefined),
+  deleteMany: (keys) => inChunks(keys, (key) => store.delete(key))
+})
+
+/** The most writes that `setMany` or `deleteMany` has open. A client limits the number of its open calls. */
+const writesAtOnce = 256
+
+const inChunks = async <Item>(items: Array<Item>, write: (item: Item) => Promise<boolean>): Promise<Array<boolean>> => {
+  const results: Array<boolean> = []
+  for (let at = 0; at < items.length; at += writesAtOnce)
+    results.push(...(await Promise.all(items.slice(at, at + writesAtOnce).map(write))))
+  return results
+}

@@ -121,6 +121,23 @@ test("items expire after their TTL", async () => {
   expect(await values()).toEqual([undefined, null, "kept"])
 })
 
+test("a negative TTL has expired already, and a TTL of 0 never expires", async () => {
+  await using db = await open()
+  const cache = keyvStore(db)
+  const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
+  const values = async () => [await cache.get("k"), await storage.getItem("k"), await storage.getItem("of many")]
+  for (const [ttl, expected] of [
+    [0, ["kept", "kept", "kept"]],
+    [-1, [undefined, null, null]]
+  ]) {
+    await cache.set("k", "kept", ttl)
+    await storage.setItem("k", "kept", { ttl })
+    await storage.setItems([{ key: "of many", value: "kept" }], { ttl })
+    expect(await values()).toEqual(expected)
+  }
+  expect(() => driver({ database: db, collection: "items", ttl: -1 })).toThrow("the option ttl is -1")
+})
+
 test.each([Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER])("an item with the TTL %d is stored", async (ttl) => {
   await using db = await open()
   const cache = keyvStore(db)
@@ -147,8 +164,7 @@ describe("clearing one cache leaves the others", () => {
 
   test("a namespace that begins with another one, and no namespace", async () => {
     await using db = await open()
-    const store = keyvStore(db)
-    const [plain, named] = [new Keyv({ store }), new Keyv({ store, namespace: "six" })]
+    const [plain, named] = [new Keyv({ store: keyvStore(db) }), new Keyv({ store: keyvStore(db), namespace: "six" })]
     const [app, inner] = [attach(keyvStore(db), "app"), attach(keyvStore(db), "app:sessions")]
     await Promise.all([plain.set("a:b", 1), named.set("k", 2), app.set("app:k", 3), inner.set("app:sessions:k", 4)])
     await app.clear()
@@ -207,7 +223,7 @@ describe("mounts of one directory", () => {
     }
     await using db = await open(place.directory)
     await keyvOf(db, "app").clear()
-    expect(await keyvStore(db).getMany(["app:sessions:k", "app:k"])).toEqual(["kept", undefined])
+    expect(await keyvOf(db, "app:sessions").getMany(["app:sessions:k", "app:k"])).toEqual(["kept", undefined])
   })
 })
 

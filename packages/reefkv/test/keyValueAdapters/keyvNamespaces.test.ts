@@ -1,0 +1,126 @@
+/** Each namespace of Keyv has exactly its own entries, whatever colons the keys and the namespaces contain. */
+import { describe, expect, test } from "bun:test"
+import { Keyv } from "keyv"
+import { collection, open, unchecked } from "../../src/index.ts"
+import { keyvStore } from "../../src/keyv.ts"
+import { virtualStore } from "../virtualStore.ts"
+
+const six = (db, namespace) => new Keyv({ store: keyvStore(db), namespace })
+
+/** What Keyv 5 does with its store. */
+const five = (db, namespace) => {
+  const store = Object.assign(keyvStore(db).on("error", String), { namespace })
+  const full = (key) => `${namespace}:${key}`
+  return {
+    set: (key, value) => store.set(full(key), value),
+    get: (key) => store.get(full(key)),
+    getMany: (keys) => store.getMany(keys.map(full)),
+    delete: (key) => store.delete(full(key)),
+    clear: () => store.clear(),
+    async *iterator() {
+      for await (const [key, value] of store.iterator(namespace)) yield [key.slice(namespace.length + 1), value]
+    }
+  }
+}
+
+const keys = ["b", ":b", "::b", "a:b", "a::b", "b::c", "b:c", "c", "a::b::c", "a:::b"]
+const listed = async (cache) => (await Array.fromAsync(cache.iterator())).sort()
+
+test.each([
+  ["6", six, [undefined, "a", "a:", "a:b", "a::b", ":"]],
+  ["5", five, ["a", "a:", "a:b", "a::b", ":"]]
+])("random calls of Keyv %s agree with a map for each namespace", async (_, keyvOf, namespaces) => {
+  await using db = await open()
+  const caches = namespaces.map((namespace) => ({ cache: keyvOf(db, namespace), model: new Map() }))
+  let state = 1
+  const pick = (items) => {
+    state = (state * 48_271) % 2_147_483_647
+    return items[state % items.length]
+  }
+  for (let step = 0; step < 600; step++) {
+    const [{ cache, model }, key] = [pick(caches), pick(keys)]
+    const call = pick([...Array(14).fill("set"), "delete", "delete", "clear"])
+    if (call === "set") await cache.set(key, model.set(key, step).get(key))
+    else if (call === "delete") expect(await cache.delete(key)).toBe(model.delete(key))
+    else await cache.clear().then(() => model.clear())
+    const other = pick(caches)
+    expect(await other.cache.getMany(keys)).toEqual(keys.map((one) => other.model.get(one)))
+    expect(await listed(other.cache)).toEqual([...other.model].sort())
+  }
+  for (const { cache } of caches) await cache.clear()
+  const owners = collection("keyv owners", { key: [String, String], value: unchecked() })
+  expect(await db.in(owners).count()).toBe(0)
+})
+
+describe("an entry a::b of 0.13", () => {
+  const rows = collection("keyv", { key: [String], value: unchecked() })
+  const withOldEntry = async () => {
+    const db = await open()
+    await db.in(rows).put(["a::b"], JSON.stringify({ value: "old" }))
+    return Object.assign([six(db), six(db, "a"), db], { [Symbol.asyncDispose]: () => db.close() })
+  }
+
+  test("has both meanings, and only the clear of a deletes it", async () => {
+    await using opened = await withOldEntry()
+    const [plain, named] = opened
+    await named.set("other", 1)
+    await plain.clear()
+    expect([await plain.get("a::b"), await named.get("b")]).toEqual(["old", "old"])
+    await named.clear()
+    expect([await plain.get("a::b"), await named.get("b")]).toEqual([undefined, undefined])
+  })
+
+  test("is removed by a delete without a namespace", async () => {
+    await using opened = await withOldEntry()
+    expect([await opened[0].delete("a::b"), await opened[0].get("a::b")]).toEqual([true, undefined])
+  })
+
+  test("does not return after a newer value is cleared", async () => {
+    await using opened = await withOldEntry()
+    const [plain] = opened
+    await plain.set("a::b", "new")
+    expect(await plain.get("a::b")).toBe("new")
+    await plain.clear()
+    expect(await plain.get("a::b")).toBeUndefined()
+  })
+
+  test("is where a namespace writes, so that 0.13 reads it", async () => {
+    await using opened = await withOldEntry()
+    await opened[1].set("b", "new")
+    expect(JSON.parse(await opened[2].in(rows).get("a::b"))).toEqual({ value: "new" })
+  })
+})
+
+test("a mark and a value that is kept apart expire with their entries", async () => {
+  await using world = await virtualStore()
+  const db = world.process()
+  await six(db).set("a::b", 1, 60_000)
+  await six(db, "a").setMany([{ key: "b", value: 2, ttl: 60_000 }])
+  const owners = db.in(collection("keyv owners", { key: [String, String], value: unchecked() }))
+  expect(await owners.list().keys()).toHaveLength(2)
+  world.block(61_000)
+  expect(await owners.list().keys()).toEqual([])
+  expect(await six(db, "a").hasMany(["b"])).toEqual([false])
+})
+
+test("instances of Keyv 6 share a store only if they have one namespace", async () => {
+  await using db = await open()
+  for (const namespaces of [
+    ["a", "b"],
+    ["a", undefined],
+    [undefined, "a"]
+  ]) {
+    const store = keyvStore(db)
+    for (const namespace of namespaces) new Keyv({ store, namespace })
+    await expect(store.set("k", "v")).rejects.toThrow("have the same store. Call keyvStore(db) for each Keyv")
+  }
+  const store = keyvStore(db)
+  const [first, second] = [new Keyv({ store, namespace: "a" }), new Keyv({ store, namespace: "a" })]
+  store.on("error", String)
+  await first.set("k", "v")
+  expect(await second.get("k")).toBe("v")
+
+  const alone = six(db, "x")
+  alone.namespace = "a"
+  expect(await alone.get("k")).toBe("v")
+})
