@@ -6,6 +6,7 @@ import type { KeyObject } from "node:crypto"
 import { tokenHeader } from "@reefkv/grpc"
 import { verifyToken } from "@reefkv/grpc/tokens"
 import { messageOf } from "@reefkv/wire/internal"
+import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { Client, certificateText } from "./Client.ts"
 import { Claims, decode, decodeStrictly, Grant } from "./Grant.ts"
 import { TokenTime } from "./TokenTime.ts"
@@ -68,9 +69,9 @@ export class Clients {
       this.tokens.clear()
     }
     const header = rules.tokenKeys === undefined ? undefined : caller.metadata(tokenHeader)
-    return header === undefined
-      ? ofCertificate(rules, caller.certificateName)
-      : this.ofToken(rules.tokenKeys ?? [], header)
+    if (header !== undefined) return this.ofToken(rules.tokenKeys ?? [], header)
+    const client = ofCertificate(rules, caller.certificateName)
+    return typeof client === "string" && caller.metadata(FORWARDED_HEADER) !== undefined ? ofForwarder(client) : client
   }
 
   private ofToken(keys: ReadonlyArray<KeyObject>, header: string): Client | string {
@@ -89,6 +90,10 @@ export class Clients {
     return client
   }
 }
+
+/** A forwarded request has the certificate of the scheduler that forwards it, which its client cannot know. */
+const ofForwarder = (refusal: string): string =>
+  `the leader refuses the scheduler that forwards this request: ${refusal}. If that common name is new, give it to all servers, or list it with \`server = true\`, before you restart a process.`
 
 const ofCertificate = (
   { allowedNames, certificates, tokenKeys }: AccessRules,

@@ -44,18 +44,6 @@ const headOf = ({ headers, statusCode }: IncomingMessage) => ({
   )
 })
 
-/**
- * The leader sees only this member's certificate. If it refuses that, the request cannot reach the status that says
- * why, so the response must.
- */
-const explained = (address: string, status: number, body: Buffer): Buffer | string => {
-  const refusal =
-    status === 403 ? /^"(the certificate of .* is not accepted: .*)"\s*$/.exec(body.toString())?.[1] : undefined
-  return refusal === undefined
-    ? body
-    : `"the leader ${address} refuses the scheduler that forwards this request: ${refusal}. If that common name is new, give it to all servers, or list it with \`server = true\`, before you restart a process."`
-}
-
 /** `onReplaced` calls its listener when the leader is replaced, until the returned function is called. */
 export const forwardHttp = (
   tls: Tls | undefined,
@@ -86,9 +74,7 @@ export const forwardHttp = (
       if (!head.contentType.startsWith("text/event-stream")) {
         const chunks: Array<Uint8Array> = []
         response.on("data", (chunk: Uint8Array) => chunks.push(chunk))
-        response.on("end", () =>
-          resume(Effect.succeed({ ...head, body: explained(address, head.status, Buffer.concat(chunks)) }))
-        )
+        response.on("end", () => resume(Effect.succeed({ ...head, body: Buffer.concat(chunks) })))
         return
       }
       const open: HttpResponse["body"] = (stream) => {

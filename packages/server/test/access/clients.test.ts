@@ -109,5 +109,13 @@ describe("a certificate", () => {
     expect(levelOf(withCertificate("lost"))).toContain("security.rights-path has no rights for it")
     expect(levelOf(withCertificate("stranger"))).toContain("security.cert-allowed-cn does not list its name")
     expect(levelOf(withCertificate(undefined))).toBe("a client without a certificate is not accepted")
+
+    const forwardedBy = (certificateName) => ({
+      certificateName,
+      metadata: (name) => (name === "reefkv-forwarded" ? "1" : undefined)
+    })
+    expect(levelOf(forwardedBy("server"))).toBe("server")
+    expect(levelOf(forwardedBy("lost"))).toMatch(/^the leader refuses the scheduler .*"lost" is not .* common name/)
+    expect(levelOf(withCertificate("lost"))).toStartWith('the certificate of "lost"')
   })
 })

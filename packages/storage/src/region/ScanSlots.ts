@@ -43,7 +43,8 @@ interface Waiter {
 
 export class ScanSlots {
   private readonly max: number
-  private readonly fullText: string
+  /** The one refusal of `take`. `mayWait` tells it from other ServerIsBusy errors by its identity. */
+  private readonly full: errorpb.Error
   private readonly waiting = new Set<Waiter>()
   /** The woken waiters that have not taken their slot yet. */
   private readonly reserved = new Set<Waiter>()
@@ -51,7 +52,7 @@ export class ScanSlots {
 
   constructor(max: number) {
     this.max = max
-    this.fullText = `${max} long scans are under way`
+    this.full = regionError.serverIsBusy(`${max} long scans are under way`)
   }
 
   get size(): number {
@@ -62,7 +63,7 @@ export class ScanSlots {
   take(request: object | undefined): errorpb.Error | undefined {
     const own = [...this.reserved].find((waiter) => waiter.request === request)
     if (own !== undefined) this.reserved.delete(own)
-    else if (this.isFull()) return regionError.serverIsBusy(this.fullText)
+    else if (this.isFull()) return this.full
     this.taken++
     return undefined
   }
@@ -74,7 +75,7 @@ export class ScanSlots {
 
   /** True if `error` is a refusal of `take`, and the scan may wait instead. */
   mayWait(error: errorpb.Error | undefined, caller: ScanCaller): boolean {
-    if (error?.serverIsBusy?.reason !== this.fullText) return false
+    if (error !== this.full) return false
     return !caller.isCancelled && caller.waitsLeft > 0 && this.waiting.size < scanWaitersMax
   }
 
