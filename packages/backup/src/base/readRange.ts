@@ -4,7 +4,7 @@
  * are read.
  */
 import type { Block, KvError } from "@reefkv/client"
-import { backuppb, type KeyRange, metapb } from "@reefkv/wire"
+import { backuppb, type KeyRange, metapb, nextKey } from "@reefkv/wire"
 import { Data, Effect } from "effect"
 import type { DataKind } from "../common/Kind.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
@@ -42,20 +42,32 @@ const markOf = ({ mark }: Block): Mark | undefined =>
     version: mark.regionEpoch.version,
     confVer: mark.regionEpoch.confVer,
     index: mark.index,
-    hasNewer: mark.hasNewer
+    hasNewer: mark.hasNewer,
+    ...(mark.seen && { seen: mark.seen })
   }
 
+const onWire = (mark: Mark): backuppb.RegionMark =>
+  backuppb.RegionMark.create({ ...mark, regionId: mark.region, regionEpoch: metapb.RegionEpoch.create(mark) })
+
+/** False if the database may lack writes that the range had at `mark`, as after a copy of its files was put back. */
+export const continuesMark = ({ block }: KindData<DataKind>, { start }: KeyRange, timestamp: bigint, mark?: Mark) => {
+  if (block === undefined || mark?.seen === undefined) return Effect.succeed(true)
+  const firstKey = block({ start, end: nextKey(start) }, timestamp, { mark: onWire(mark), timestamp })
+  return Effect.map(firstKey, (read) => read.continuesMark)
+}
+
 /**
- * Combines the marks of two consecutive blocks. If both are from the same region and epoch, the first mark is kept,
- * because the first block may lack later writes. Otherwise the range has no mark.
+ * Combines the marks of two consecutive blocks. If both are from the same region, epoch and leader, the first index is
+ * kept, because the first block may lack later writes. Otherwise the range has no mark.
  */
 const combined = (first: Mark | undefined, next: Mark | undefined): Mark | undefined =>
   first !== undefined &&
   next !== undefined &&
   first.region === next.region &&
   first.version === next.version &&
-  first.confVer === next.confVer
-    ? { ...first, hasNewer: first.hasNewer || next.hasNewer }
+  first.confVer === next.confVer &&
+  first.seen?.runId === next.seen?.runId
+    ? { ...next, index: first.index, hasNewer: first.hasNewer || next.hasNewer }
     : undefined
 
 export const readRange = Effect.fnUntraced(function* (
@@ -64,15 +76,7 @@ export const readRange = Effect.fnUntraced(function* (
   timestamp: bigint,
   earlier: Earlier | undefined
 ): Effect.fn.Return<RangeReading, KvError> {
-  const since = earlier && {
-    ...earlier,
-    mark: backuppb.RegionMark.create({
-      regionId: earlier.mark.region,
-      regionEpoch: metapb.RegionEpoch.create(earlier.mark),
-      index: earlier.mark.index,
-      hasNewer: earlier.mark.hasNewer
-    })
-  }
+  const since = earlier?.mark.seen && { ...earlier, mark: onWire(earlier.mark) }
   const inPages = () => ({ chunks: encoded(pages(range, timestamp)), hasChangesOnly: false, mark: () => undefined })
   if (readBlock === undefined) return inPages()
   const first = yield* Effect.result(readBlock(range, timestamp, since))

@@ -6,7 +6,7 @@
  * only after the changes before it are in the log, and an older mark is always safe.
  *
  * A *pass* asks the stores for the keys that were written after each mark. A store does not know them after a split, a
- * crash or too many writes, and TiKV never does. Such a part is compared with the archive, unless its checksum is
+ * crash, a loss of history or too many writes, and TiKV never does. Such a part is compared with the archive, unless its checksum is
  * unchanged. In both cases only the differences are uploaded.
  */
 import { crc32 } from "@reefkv/checksum"
@@ -102,10 +102,6 @@ export class RawChanges {
       if (part.isComparedBesideBase) return { start: part.start, end: part.end }
       return part.crc32 === checksums.get(idOf(part)) ? part : { ...part, crc32: undefined }
     })
-  }
-
-  forgetMarks(): void {
-    this.parts = []
   }
 
   /** Saves the marks in the database, so that the next writer need not compare all keys. */

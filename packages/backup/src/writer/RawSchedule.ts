@@ -46,7 +46,6 @@ export class RawSchedule {
   private isRunning = false
   private needsAll = true
   private hasSilent = false
-  private distrustsMarks = false
   private failures = 0
   private beganMs = Number.NEGATIVE_INFINITY
   private pollAtMs = 0
@@ -83,11 +82,6 @@ export class RawSchedule {
     yield* this.parts.state.retrying("log", changes.begin(base, manifest), isFinal)
     this.changes = changes
   })
-
-  /** Call it before `onBase` if a store may have lost history, because its Raft log indexes can then repeat. */
-  forgetMarks(): void {
-    this.distrustsMarks = this.changes !== undefined
-  }
 
   /** The time until a pass is due. It is infinite if nothing is to do, or while a pass runs. */
   get dueInMs(): number {
@@ -171,8 +165,6 @@ export class RawSchedule {
       const written = new Set(this.feed.rawWrites.regions)
       this.feed.rawWrites.regions.clear()
       this.needsAll = false
-      if (this.distrustsMarks) changes.forgetMarks()
-      this.distrustsMarks = false
       if (polls || written.size > 0) this.beganMs = beganMs
       let [bytes, waitedMs] = [0, 0]
       const drain = Effect.gen({ self: this }, function* () {

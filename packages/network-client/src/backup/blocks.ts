@@ -18,6 +18,8 @@ export interface Block {
   readonly hasChangesOnly: boolean
   /** The region's position when the block was read, which the next incremental backup sends back. */
   readonly mark: backuppb.RegionMark | undefined
+  /** True if the store has proven that its data continues the history of the earlier backup's mark. */
+  readonly continuesMark: boolean
   /** The part of the range that remains to be read after this block. */
   readonly rest: Range | undefined
 }
@@ -81,8 +83,9 @@ export const blockOf = (
   codec: KeyCodec,
   range: Range,
   region: CachedRegion,
-  { count, hasChangesOnly, items, mark, nextKey }: backuppb.ReadBlockResponse
+  { continuesMark, count, hasChangesOnly, items, mark, nextKey }: backuppb.ReadBlockResponse
 ): Block => {
   const next = nextKey.length > 0 ? own(codec.decodeKey(nextKey)) : region.end
-  return { items, count, hasChangesOnly, mark, rest: next.length === 0 ? undefined : nonEmpty(next, range.end) }
+  const rest = next.length === 0 ? undefined : nonEmpty(next, range.end)
+  return { items, count, hasChangesOnly, mark, continuesMark, rest }
 }

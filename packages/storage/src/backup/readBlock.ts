@@ -6,8 +6,11 @@
  * If the region has applied no writes since then, there is nothing to read. Otherwise the newest versions show what has
  * changed. The block contains all keys and values instead if the mark is from another region or epoch, or if a range
  * was deleted, because that leaves no versions. The changes of raw keys come from RawWrites.ts.
+ *
+ * Invariant: a mark's index is used only if the region's lineage proves that the data continues the mark's history. A
+ * copy of a directory has the same regions, and gives the same indexes to other writes.
  */
-import type { RegionStatus } from "@reefkv/core"
+import type { RegionHistory, RegionStatus } from "@reefkv/core"
 import {
   backuppb,
   compareBytes,
@@ -108,12 +111,12 @@ const planRaw = (request: Request, env: Environment): Plan<Response> => {
   const nowSeconds = env.nowSeconds()
   const options = { bytes: blockBytes, keyFrom }
   if (request.wantsRawChanges) env.rawWrites.onAsked()
-  return blockPlan(request, env, range, undefined, (clipped, _, status) => {
+  return blockPlan(request, env, range, undefined, (clipped, { continuesMark }, status) => {
     const { since: mark, wantsRawChanges } = request
     const isSameRange =
       status?.region.id === mark?.regionId && status?.region.regionEpoch?.version === mark?.regionEpoch?.version
     const keys =
-      wantsRawChanges && isSameRange && status && mark
+      wantsRawChanges && continuesMark && isSameRange && status && mark
         ? env.rawWrites.keysSince(status, mark.index, clipped)
         : undefined
     return keys === undefined
@@ -126,6 +129,7 @@ type BlockWalk = VersionsWalk | RawWalk | RawChangesWalk
 
 /** What the region's Raft log indexes show about the writes since an earlier backup. */
 interface Since {
+  readonly continuesMark: boolean
   readonly hasNoWrites: boolean
   /**
    * True if each change since the earlier backup has left a version: the request has a `sinceTs`, and no range was
@@ -143,7 +147,8 @@ const blockPlan = (
 ): WalkPlan<Response> => {
   let walk: BlockWalk | undefined
   let status: RegionStatus | undefined
-  let since: Since = { hasNoWrites: false, hasAllVersions: false }
+  let history: RegionHistory | undefined
+  let since: Since = { continuesMark: false, hasNoWrites: false, hasAllVersions: false }
   let pages: PageVerdict = "intact"
   const onVerdict = (verdict: PageVerdict): void => {
     pages = verdict
@@ -162,8 +167,11 @@ const blockPlan = (
     walk: (clipped, { id }): Walk => {
       walk = undefined
       status = env.region(id)
-      // Pass 0n for raw keys, because they have no versions.
-      since = sinceMark(mark, readTs === undefined ? 0n : sinceTs, status)
+      history = env.history(id)
+      // Use 0n for raw keys, because they have no versions.
+      const earlierTs = readTs === undefined ? 0n : sinceTs
+      const verdict = mark?.seen && history?.judge(mark.seen, earlierTs > 0n && env.ledAt(id, earlierTs))
+      since = sinceMark(mark, earlierTs, status, verdict === "kept")
       if (typeof pages !== "string") throw pages
       if (since.hasNoWrites) return nothing
       const end =
@@ -174,10 +182,13 @@ const blockPlan = (
     },
     reply: () => {
       const region = status?.region
+      const index = status?.appliedIndex ?? 0
+      const position = history?.position()
       const blockMark = RegionMark.create({
         regionId: region?.id ?? 0,
         regionEpoch: region && epochOf(region),
-        index: status?.appliedIndex ?? 0,
+        index,
+        seen: position && { ...position, index: Math.max(position.index, index) },
         hasNewer: walk instanceof VersionsWalk && walk.hasNewer
       })
       if (walk instanceof VersionsWalk && walk.locked.length > 0)
@@ -187,6 +198,7 @@ const blockPlan = (
         count: walk?.items.count ?? 0,
         nextKey: pages === "pending" && !since.hasNoWrites ? resumeKey : (walk?.next ?? EMPTY),
         hasChangesOnly: since.hasNoWrites || since.hasAllVersions || walk instanceof RawChangesWalk,
+        continuesMark: since.continuesMark,
         mark: blockMark
       })
     }
@@ -195,16 +207,20 @@ const blockPlan = (
 
 const nothing: Walk = { over: true, refusal: undefined, step: () => 0 }
 
-const sinceMark = (mark: backuppb.RegionMark | undefined, sinceTs: bigint, status: RegionStatus | undefined): Since => {
+const sinceMark = (
+  mark: backuppb.RegionMark | undefined,
+  sinceTs: bigint,
+  status: RegionStatus | undefined,
+  continuesMark: boolean
+): Since => {
   const isKnown =
+    continuesMark &&
     mark?.regionEpoch !== undefined &&
     status?.region.id === mark.regionId &&
-    sameEpoch(epochOf(status.region), mark.regionEpoch) &&
-    // A mark beyond the log is from a history that this store lacks, as after its files were put back.
-    mark.index <= status.appliedIndex
-  if (!isKnown) return { hasNoWrites: false, hasAllVersions: false }
+    sameEpoch(epochOf(status.region), mark.regionEpoch)
   return {
-    hasNoWrites: !mark.hasNewer && status.lastWriteIndex <= mark.index,
-    hasAllVersions: sinceTs > 0n && status.lastDeleteRangeIndex <= mark.index
+    continuesMark,
+    hasNoWrites: isKnown && !mark.hasNewer && status.lastWriteIndex <= mark.index,
+    hasAllVersions: isKnown && sinceTs > 0n && status.lastDeleteRangeIndex <= mark.index
   }
 }

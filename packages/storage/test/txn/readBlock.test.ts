@@ -17,8 +17,11 @@ const txnWorld = async (): Promise<TxnWorld> => {
 }
 
 type Part = Partial<backuppb.ReadBlockRequest>
-const ask = (world: World, part: Part) =>
-  world.call(readBlock, backuppb.ReadBlockRequest.create({ context: world.context(), ...part }))
+const position = { regionId: 1, version: 1, term: 1, runId: 1, index: 0 }
+const ask = (world: World, part: Part) => {
+  world.router.history ??= () => ({ judge: () => "kept", position: () => position })
+  return world.call(readBlock, backuppb.ReadBlockRequest.create({ context: world.context(), ...part }))
+}
 
 /** Undefined for a deleted key. */
 type Changes = ReadonlyMap<string, string | undefined>
@@ -106,6 +109,16 @@ test("after the deletion of a range, and for another epoch, a block has everythi
   expect([after.hasChangesOnly, after.items.size]).toEqual([false, 3])
   const other = { ...mark, regionEpoch: { confVer: 1, version: 2 } } as backuppb.RegionMark
   expect((await readAll(world, { ...since, since: other })).hasChangesOnly).toBe(false)
+})
+
+test.each(["lost", "unknown", "absent"])("with a mark whose history is %s, a block has everything", async (verdict) => {
+  const world = await txnWorld()
+  await write(world, 10, { a: "1", b: "2" })
+  const { mark } = await readAll(world, { ts: 15n })
+  if (verdict === "absent") mark.seen = undefined
+  else world.router.history = () => ({ judge: () => verdict, position: () => position })
+  const after = await ask(world, { ts: 30n, since: mark, sinceTs: 15n })
+  expect(after).toMatchObject({ continuesMark: false, hasChangesOnly: false, count: 2 })
 })
 
 test("a lock that may commit before the timestamp is returned, and a later one is not", async () => {

@@ -36,6 +36,8 @@ export interface RegionMark {
   index: number
   /** The region had newer versions at that time than the backup's timestamp. */
   hasNewer: boolean
+  /** A position that covers every write that the backup has read. It identifies the history to which `index` belongs. */
+  seen: metapb.LogPosition | undefined
 }
 
 function makeRegionMark(partial: Partial<RegionMark> = {}): RegionMark {
@@ -43,11 +45,18 @@ function makeRegionMark(partial: Partial<RegionMark> = {}): RegionMark {
     regionId: partial.regionId ?? 0,
     regionEpoch: partial.regionEpoch,
     index: partial.index ?? 0,
-    hasNewer: partial.hasNewer ?? false
+    hasNewer: partial.hasNewer ?? false,
+    seen: partial.seen
   }
 }
 
 export function writeRegionMark(m: RegionMark, w: Writer): void {
+  if (m.seen !== undefined) {
+    const start = w.mark()
+    metapb.writeLogPosition(m.seen, w)
+    w.lengthSince(start)
+    w.tag(42)
+  }
   if (m.hasNewer) {
     w.bool(m.hasNewer)
     w.tag(32)
@@ -73,7 +82,8 @@ export function readRegionMark(r: Reader, end: number): RegionMark {
     regionId: 0,
     regionEpoch: undefined,
     index: 0,
-    hasNewer: false
+    hasNewer: false,
+    seen: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -93,8 +103,14 @@ export function readRegionMark(r: Reader, end: number): RegionMark {
       case 32:
         m.hasNewer = r.bool()
         break
+      case 42: {
+        const to = r.enter()
+        m.seen = metapb.readLogPosition(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "backuppb.RegionMark", [1, 2, 3, 4])
+        r.unknown(tag, "backuppb.RegionMark", [1, 2, 3, 4, 5])
     }
   }
   return m
@@ -259,6 +275,8 @@ export interface ReadBlockResponse {
   /** The items are what has changed since the earlier backup, with deleted keys. Otherwise they are all keys and values. */
   hasChangesOnly: boolean
   mark: RegionMark | undefined
+  /** The region's data is proven to continue the history of the request's `since`. */
+  continuesMark: boolean
 }
 
 function makeReadBlockResponse(partial: Partial<ReadBlockResponse> = {}): ReadBlockResponse {
@@ -269,11 +287,16 @@ function makeReadBlockResponse(partial: Partial<ReadBlockResponse> = {}): ReadBl
     count: partial.count ?? 0,
     nextKey: partial.nextKey ?? EMPTY,
     hasChangesOnly: partial.hasChangesOnly ?? false,
-    mark: partial.mark
+    mark: partial.mark,
+    continuesMark: partial.continuesMark ?? false
   }
 }
 
 export function writeReadBlockResponse(m: ReadBlockResponse, w: Writer): void {
+  if (m.continuesMark) {
+    w.bool(m.continuesMark)
+    w.tag(64)
+  }
   if (m.mark !== undefined) {
     const start = w.mark()
     writeRegionMark(m.mark, w)
@@ -318,7 +341,8 @@ export function readReadBlockResponse(r: Reader, end: number): ReadBlockResponse
     count: 0,
     nextKey: EMPTY,
     hasChangesOnly: false,
-    mark: undefined
+    mark: undefined,
+    continuesMark: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -353,8 +377,11 @@ export function readReadBlockResponse(r: Reader, end: number): ReadBlockResponse
         r.leave(to)
         break
       }
+      case 64:
+        m.continuesMark = r.bool()
+        break
       default:
-        r.unknown(tag, "backuppb.ReadBlockResponse", [1, 2, 3, 4, 5, 6, 7])
+        r.unknown(tag, "backuppb.ReadBlockResponse", [1, 2, 3, 4, 5, 6, 7, 8])
     }
   }
   return m

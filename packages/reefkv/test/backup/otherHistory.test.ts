@@ -1,0 +1,94 @@
+/** A copy of a directory gives the same Raft log indexes to other writes, so no backup may trust an index alone. */
+import { describe, expect, test } from "bun:test"
+import { cpSync, rmSync } from "node:fs"
+import { makeMemoryArchive } from "@reefkv/archive/internal"
+import { readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup/internal"
+import { Effect, Stream } from "effect"
+import { collection, open, unchecked } from "../../src/index.ts"
+import { useVirtualTime } from "../virtualTime.ts"
+import { gated, inWorld, openStore, startWriter, until } from "../writerWorld.ts"
+import { makePrograms } from "./programs.ts"
+
+const rows = collection("rows", { key: [String], value: unchecked() })
+const withDatabase = async (directory, use) => {
+  await using db = await open(directory, { onEvent: () => {} })
+  return await use(db)
+}
+const putBack = (copy, directory) => {
+  rmSync(directory, { recursive: true })
+  cpSync(copy, directory, { recursive: true })
+}
+
+describe("with a program", () => {
+  useVirtualTime()
+
+  test.each([1, 60])(
+    "an incremental backup of a copy that was put back has its rows, after %d writes",
+    async (count) => {
+      await using files = makePrograms()
+      const [directory, copy, monday, tuesday] = ["db", "copy", "monday", "tuesday"].map((name) => files.at(name))
+      await withDatabase(directory, (db) => db.in(rows).put("old", 1))
+      cpSync(directory, copy, { recursive: true })
+      await withDatabase(directory, async (db) => {
+        for (let i = 0; i < 10; i++) await db.in(rows).put("undone", i)
+        await db.backup(monday)
+      })
+      putBack(copy, directory)
+      await withDatabase(directory, async (db) => {
+        for (let i = 0; i < count; i++) await db.in(rows).put("new", i)
+        await db.backup(tuesday, { since: monday })
+      })
+      const keys = await withDatabase(":memory:", (db) => db.restore(tuesday).then(() => db.in(rows).list().toArray()))
+      expect(keys.map(([[key]]) => key)).toEqual(["new", "old"])
+    }
+  )
+})
+
+test("the archive gets the raw writes of a store whose files were put back, also those below the old mark", async () => {
+  await using files = makePrograms()
+  const [directory, copy] = [files.at("db"), files.at("copy")]
+  await inWorld(function* ({ archive }) {
+    const session = Effect.fnUntraced(function* (keys) {
+      const store = yield* openStore({ directory })
+      for (const key of keys) yield* store.raw.put(key, "1")
+      yield* (yield* startWriter(store, archive)).flush
+    }, Effect.scoped)
+    yield* session(["old"])
+    cpSync(files.at("db", "store"), copy, { recursive: true })
+    yield* session(Array(10).fill("undone"))
+    putBack(copy, files.at("db", "store"))
+    yield* session(["early", ...Array(20).fill("late")])
+    const target = yield* openStore()
+    yield* restoreAt(archive, target.endpoint)
+    const keys = (yield* Stream.runCollect(target.raw.scan())).map(([key]) => String(Buffer.from(key)))
+    expect(keys).toEqual(["early", "late", "old"])
+  })()
+})
+
+test("a backup that resumes on a copy that was put back has only the rows of that copy", async () => {
+  await using files = makePrograms()
+  const [directory, copy] = [files.at("db"), files.at("copy")]
+  await inWorld(function* ({ archive }) {
+    yield* Effect.flatMap(openStore({ directory }), (store) => Effect.andThen(store.write({ old: "1" }), store.close))
+    cpSync(directory, copy, { recursive: true })
+    const original = yield* openStore({ directory })
+    yield* original.write({ undone: "1" })
+    const options = { timestamp: yield* original.endpoint.data.timestamp, jobs: 1 }
+    const slow = gated(archive, (name) => name === "manifest.json")
+    const interruption = until("the manifest", () => slow.waiting.length > 0)
+    yield* Effect.andThen(Effect.raceFirst(writeBase(original.endpoint, slow, options), interruption), original.close)
+
+    const resumedKeys = Effect.fnUntraced(function* () {
+      const store = yield* openStore({ directory })
+      const resumed = makeMemoryArchive({ objects: new Map(archive.objects) })
+      yield* writeBase(store.endpoint, resumed, options)
+      const target = yield* openStore()
+      const journal = { done: [], add: () => Effect.void }
+      yield* restoreBase(yield* readBase(resumed), target.endpoint, { journal, jobs: 1 })
+      return { keys: yield* target.all, keepsFiles: resumed.requests.create === 1 }
+    }, Effect.scoped)
+    expect(yield* resumedKeys()).toEqual({ keys: { old: "1", undone: "1" }, keepsFiles: true })
+    putBack(copy, directory)
+    expect(yield* resumedKeys()).toEqual({ keys: { old: "1" }, keepsFiles: false })
+  })()
+})
