@@ -1,7 +1,10 @@
-import { afterAll, describe } from "bun:test"
+import { afterAll, describe, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { Effect, Fiber, Random, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { makeMemoryArchive, openArchive } from "../src/internal/index.ts"
 import { archiveContract, run } from "./contract.ts"
 
@@ -13,3 +16,16 @@ describe("in memory", () => archiveContract(() => makeMemoryArchive({ pageObject
 describe("a folder", () => archiveContract(() => run(openArchive({ location: newFolder() }, {})), 9_000_000))
 describe("a folder with a key", () =>
   archiveContract(() => run(openArchive({ location: newFolder(), key: "ab".repeat(32) }, {})), 1_500_000))
+
+test("a listing in memory can lack both a deleted object and the object that replaces it, as in a folder", async () => {
+  const archive = makeMemoryArchive({ delayMsMax: 20 })
+  const replace = Effect.sync(() => archive.objects.set("2", new Uint8Array()).delete("1"))
+  const race = Effect.gen(function* () {
+    archive.objects.set("1", new Uint8Array()).delete("2")
+    const listing = yield* Effect.forkChild(Stream.runCollect(archive.list("")))
+    yield* Effect.all([TestClock.adjust(20), replace, TestClock.adjust(20)])
+    return (yield* Fiber.join(listing)).map(({ name }) => name).join()
+  })
+  const races = Effect.replicateEffect(race, 50).pipe(Random.withSeed(seedOr(1)), Effect.provide(TestClock.layer()))
+  expect(await Effect.runPromise(races)).toContain("")
+})

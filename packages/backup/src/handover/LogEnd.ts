@@ -3,12 +3,12 @@
  * only when the log has it. The result therefore covers all writes that were acknowledged before the request to the
  * archive was sent.
  *
- * The request lists the log's objects. Reading only the next object's name would not be enough, because a merge may
- * have deleted that object.
+ * The request lists the single objects, and then the merged objects. Reading only the next object's name would not be
+ * enough, because a merge may have deleted that object.
  */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { Effect, Semaphore } from "effect"
-import { findLastSingle } from "../log/readLog.ts"
+import { findLastNumber } from "../log/readLog.ts"
 
 /** The maximum number of concurrent requests to the archive. Further calls wait, and share the next request. */
 const requestsMax = 8
@@ -34,7 +34,7 @@ export class LogEnd {
       const ask = Effect.gen({ self: this }, function* () {
         if (this.answer.calls >= call) return this.answer.number
         const { calls } = this
-        const number = yield* findLastSingle(this.archive, known)
+        const number = (yield* findLastNumber(this.archive, known)) ?? known
         if (calls > this.answer.calls) this.answer = { calls, number }
         return number
       })

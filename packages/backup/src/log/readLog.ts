@@ -4,7 +4,7 @@
  * (mergedObjects.ts).
  */
 import type { Archive, ArchiveError } from "@reefkv/archive/internal"
-import { Effect, Result, Stream } from "effect"
+import { Effect, Option, Result, Stream } from "effect"
 import { BackupError, isDamage } from "../common/BackupError.ts"
 import { objectError, readSealedIfPresent } from "./envelope.ts"
 import { decodeContent, type LogHead, type LogObject } from "./LogObject.ts"
@@ -43,7 +43,7 @@ export const listNumbers = (archive: Archive, after: number): Stream.Stream<numb
  * Finds the number of the last single object, starting from the number `known`. The search gallops and then bisects, so
  * its requests grow with the logarithm of the number of objects.
  */
-export const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
+const findLastSingle = Effect.fnUntraced(function* (archive: Archive, known: number) {
   let found = known
   /** An upper bound for the search: the archive had no object after this number. */
   let bound: number | undefined
@@ -73,6 +73,15 @@ export const findLastNumber = Effect.fnUntraced(function* (archive: Archive, aft
   }
   return found === after ? undefined : found
 })
+
+/**
+ * True if the log has an object after `number`. `singles` is from a listing that has ended. It can lack all later
+ * objects if they were merged while it ran, but a merge creates its result before it deletes its sources.
+ */
+export const hasObjectAfter = (archive: Archive, number: number, singles: ReadonlyArray<number>) =>
+  singles.some((other) => other > number)
+    ? Effect.succeed(true)
+    : Effect.map(Stream.runHead(listMerged(archive, number + 1)), Option.isSome)
 
 /**
  * Returns the first number from `first` to `last` that is neither a single object nor part of a merged object, or `last

@@ -9,7 +9,7 @@ import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { isDamage } from "../log/findTimeline.ts"
 import { hasBase, hasObject } from "../log/hasBase.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
-import { findMissing, listNumbers, logName, readLogObject } from "../log/readLog.ts"
+import { findMissing, hasObjectAfter, listNumbers, logName, readLogObject } from "../log/readLog.ts"
 import { basePrefix, currentBaseOf, endOf, type Timeline } from "../log/Timeline.ts"
 
 /** The maximum number of the newest log objects that a check lists. */
@@ -57,7 +57,7 @@ export const checkTimeline = Effect.fnUntraced(function* (archive: Archive, time
   const first = Math.max(base?.firstLog ?? catalogAt, sinceNumber, number - checkedObjectsMax + 1)
   const count = number - first + 1
   const found = yield* Stream.runCollect(Stream.take(listNumbers(archive, first - 1), count + 1))
-  if (found.some((other) => other > number)) return "continued"
+  if (yield* hasObjectAfter(archive, number, found)) return "continued"
   return hasFiles && (found.length === count || (yield* findMissing(archive, first, number)) > number)
     ? "intact"
     : "damaged"

@@ -27,7 +27,7 @@ test(
     expect([standby.archive.requests.create, holder.handover.mayBeBehind]).toEqual([0, false])
     const before = requestsOf(standby)
     yield* standby.handover.catchUp
-    expect(requestsOf(standby) - before).toBe(1)
+    expect(requestsOf(standby) - before).toBe(2)
   })
 )
 
