@@ -14,6 +14,8 @@ const Position = Schema.Struct({
   sha256: Schema.optionalKey(Schema.String),
   /** True from the start of a comparison with the archive until its end. The keys may be a mix of two states meanwhile. */
   isMixed: Schema.optionalKey(Schema.Boolean),
+  /** The timestamps of the archive's states that the database has last begun to write, since it had the state at `ts`. */
+  targets: Schema.optionalKey(Schema.Array(Schema.BigIntFromString)),
   /**
    * A timestamp of this database at which it had exactly the archive's state. If it is absent, unsent writes can be
    * found only by comparing all keys.

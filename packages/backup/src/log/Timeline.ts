@@ -13,6 +13,7 @@ import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readChainObject, readLogObject } from "./readLog.ts"
 
 export const basesPrefix = "base/"
+export const unsentPrefix = "unsent/"
 export const basePrefix = (timestamp: bigint): string => `${basesPrefix}${timestamp}/`
 
 export interface Timeline {

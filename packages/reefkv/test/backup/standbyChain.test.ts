@@ -458,3 +458,84 @@ test(
     expect(yield* restoredKeys(archive)).toEqual({ burst: "11", paid: "1" })
   })
 )
+
+test.each([
+  ["before", false],
+  ["after", false],
+  ["after", true]
+])("a standby that stops %s a step of its catch-up reports only real unsent writes (it has: %p)", (when, hasUnsent) =>
+  inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive)
+    yield* holder.write({ counter: "0" })
+    let steps = 0
+    const stopping = (data) => ({
+      ...data,
+      write: (items) => {
+        if (++steps < 3) return data.write(items)
+        return Effect.andThen(when === "after" ? data.write(items) : Effect.void, Effect.never)
+      }
+    })
+    const wrapEndpoint = (own) => ({
+      ...own,
+      data: { ...own.data, kindsFor: (kinds) => own.data.kindsFor(kinds).map(stopping) }
+    })
+    const standby = yield* startLinked(archive, { isDurable: false, tuning: { stepBytes: 1 }, wrapEndpoint })
+    yield* Effect.andThen(Effect.sleep(2_000), standby.disconnect)
+    for (let i = 1; i <= 8; i++) yield* holder.write({ counter: `${i}`, [`row ${i}`]: "1" })
+    yield* standby.connectAgain
+    yield* until("the third step", () => steps === 3)
+    yield* Effect.andThen(Effect.sleep(100), standby.kill)
+    expect((yield* standby.all).counter).toBe(when === "after" ? "3" : "2")
+    gateOf(standby.embedded).gate.isInHandovers = false
+    if (hasUnsent) yield* standby.write({ counter: "without the backup" })
+    const again = yield* startLinked(archive, { isDurable: false, volume: standby })
+    yield* Effect.sleep(3_000)
+    expect(again.warnings).toEqual(hasUnsent ? [expect.stringContaining("its changes of 1 key")] : [])
+    expect([namesIn(archive, "unsent/").length > 0, yield* again.all]).toEqual([hasUnsent, yield* holder.all])
+  })()
+)
+
+/** Makes the database's listings of the log lack all objects from `number` on, as if they were merged meanwhile. */
+const missSingles = (db, archive, number: number) => {
+  db.link.send = (request, run) => {
+    if (request.kind !== "list" || request.name !== "log/") return run
+    if (db.hasMissed === true || namesIn(archive, "merged/").length === 0) return run
+    db.hasMissed = true
+    return Effect.map(run, (found) => found.filter(({ name }) => name < logName(number)))
+  }
+}
+
+test(
+  "a rival whose listing misses the later objects acknowledges no write under a merged name",
+  inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive, { tuning: mergingAtOnce })
+    yield* holder.write({ a: "1" })
+    const rival = yield* startLinked(archive)
+    const number = lastNumberIn(archive) + 1
+    const frozen = hold(holder)
+    const upload = hold(rival, ({ kind, name }) => kind === "create" && name === logName(number))
+    const write = yield* Effect.forkScoped(Effect.result(rival.write({ rival: "1" })))
+    yield* until("the rival's upload", () => upload.held.length > 0)
+    yield* Effect.andThen(frozen.open, burst(holder))
+    yield* writeUntilDeleted(holder, archive, number)
+    missSingles(rival, archive, number + 1)
+    yield* upload.open
+    const outcome = yield* Fiber.join(write)
+    expect([rival.hasMissed, outcome._tag, (yield* restoredKeys(archive)).rival]).toEqual([true, "Failure", undefined])
+  })
+)
+
+test(
+  "a standby catches up although its listing misses the objects that are merged meanwhile",
+  inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive, { tuning: mergingAtOnce })
+    yield* holder.write({ a: "1" })
+    const standby = yield* startLinked(archive)
+    const number = lastNumberIn(archive) + 1
+    yield* Effect.andThen(standby.disconnect, burst(holder))
+    yield* writeUntilDeleted(holder, archive, number)
+    missSingles(standby, archive, number)
+    expect([yield* standby.handover.catchUp, standby.hasMissed]).toEqual([undefined, true])
+    expect(yield* standby.all).toEqual(yield* holder.all)
+  })
+)
