@@ -4,7 +4,7 @@
  *
  * The probe sends several different bodies to one new name at once. The server fails the probe only if two uploads
  * succeed. The verdict is saved in the archive, unencrypted, so that it survives restarts and changes of the encryption
- * key.
+ * key. A failure has an object of its own, so that a late save of another process cannot replace it.
  */
 import { randomUUID } from "node:crypto"
 import { Clock, Effect, Stream } from "effect"
@@ -17,6 +17,8 @@ import { listModifiedTimes } from "./lists.ts"
 import { putRequest } from "./upload.ts"
 
 const verdictName = ".probe-overlap"
+/** Holds "passed" or the number of an attempt. Releases up to 0.13 keep these under `verdictName` too. */
+const progressName = ".probe-progress"
 const uploadPrefix = `${verdictName}-`
 const uploads = 4
 /** The size of each upload. It is large enough for the uploads to overlap, and below nginx's default limit of 1 MiB. */
@@ -80,6 +82,8 @@ export class OverlapProbe implements OverlapCheck {
     }
     if (this.verdict === undefined || this.isSaved) return
     yield* this.save(this.verdict)
+    // Let the deletion of the failure start a new series of attempts.
+    if (this.verdict === "failed") yield* deleteObject(this.bucket, progressName)
     this.isSaved = true
   }).pipe(Effect.catch(logFailure))
 
@@ -99,19 +103,21 @@ export class OverlapProbe implements OverlapCheck {
     return `${this.bucket.settings.name} ${finding}. A takeover by another writer can therefore damage the backup. Upgrade or replace the server. Then delete ${verdictName} in the archive, and restart to check again`
   }
 
-  /**
-   * Saves the verdict or the number of the attempt. The write is unconditional, so that it replaces an earlier attempt,
-   * or the verdict left in an archive that was emptied.
-   */
+  /** Saves the verdict or the number of the attempt. The write is unconditional, so that it replaces an earlier attempt. */
   private save(text: string) {
-    return this.bucket.send(putRequest(this.bucket, verdictName, Buffer.from(text)))
+    return this.bucket.send(putRequest(this.bucket, text === "failed" ? verdictName : progressName, Buffer.from(text)))
   }
+
+  private readonly read = Effect.fnUntraced({ self: this }, function* (name: string) {
+    const pieces = yield* download(this.bucket, name)
+    return pieces && new TextDecoder().decode(yield* joinChunks(pieces))
+  })
 
   private readonly load = Effect.fnUntraced(
     { self: this },
     function* () {
-      const pieces = yield* download(this.bucket, verdictName)
-      const text = pieces && new TextDecoder().decode(yield* joinChunks(pieces))
+      const saved = yield* this.read(verdictName)
+      const text = saved === "failed" ? saved : ((yield* this.read(progressName)) ?? saved)
       this.attempts = Number(text?.match(/^attempt (\d+)$/)?.[1] ?? 0)
       if (text !== "passed" && text !== "failed") return
       this.verdict = text

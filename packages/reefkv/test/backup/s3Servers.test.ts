@@ -64,13 +64,13 @@ test.each([
   const archive = await start()
   await run(Effect.andThen(checkDurableArchive(archive), archive.overlapCheck.checkExisting))
   expect(archive.overlapCheck.warning()).toBeUndefined()
-  expect([...objects.keys()]).toEqual([".probe-conditions", ".probe-overlap"])
-  expect(String(objects.get(".probe-overlap"))).toBe(isSaved ? "passed" : "attempt 1")
+  expect([...objects.keys()]).toEqual([".probe-conditions", ".probe-progress"])
+  expect(String(objects.get(".probe-progress"))).toBe(isSaved ? "passed" : "attempt 1")
 })
 
 test.each([
-  ["has no result", [429], true, [7, 7, 7, 1]],
-  ["cannot save its result", atomic, false, [2, 2]]
+  ["has no result", [429], true, [8, 8, 8, 2]],
+  ["cannot save its result", atomic, false, [3, 3]]
 ])("a probe that %s is not repeated at every start", async (_, answers, mayOverwrite, requestCounts) => {
   const { requests, start } = fakeS3(answers, Infinity, mayOverwrite)
   for (const count of requestCounts) {
@@ -188,12 +188,28 @@ test.each([
 ])("an existing archive is probed once, and a restart only reads the verdict: %j", async (answers, warns, rounds) => {
   const { objects, requests, start } = fakeS3(answers)
   objects.set("log/1", new Uint8Array(1))
-  for (const expected of [`GET PUT ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`, "GET"]) {
+  const first = `GET GET PUT ${"PUT PUT PUT PUT DELETE ".repeat(rounds)}PUT`
+  for (const expected of warns ? [`${first} DELETE`, "GET"] : [first, "GET GET"]) {
     const archive = await start()
     requests.length = 0
     await run(archive.overlapCheck.checkExisting)
     expect([requests.join(" "), archive.overlapCheck.warning() !== undefined]).toEqual([expected, warns])
   }
+})
+
+test("a process that saves its passed check late does not erase the failure that another has found", async () => {
+  const { objects, start } = fakeS3([...atomic, ...atomic, ...atomic, ...racy, ...atomic, ...atomic, ...atomic])
+  const [late, other] = [await start(), await start()]
+  await run(late.overlapCheck.checkNew(1_000))
+  await run(Effect.andThen(other.overlapCheck.checkExisting, late.overlapCheck.checkExisting))
+  const warningAtStart = async () => {
+    const { overlapCheck } = await start()
+    await run(overlapCheck.checkExisting)
+    return overlapCheck.warning()
+  }
+  expect(await warningAtStart()).toContain("delete .probe-overlap")
+  objects.delete(".probe-overlap")
+  expect(await warningAtStart()).toBeUndefined()
 })
 
 test("durable is refused for an existing archive whose server fails the check, or has failed it before", async () => {
