@@ -25,7 +25,9 @@ export class ArchiveError extends Schema.TaggedError<ArchiveError>()("ArchiveErr
    * True if the archive has already retried the request for a long time. A caller for which a user is waiting should
    * then give up.
    */
-  isLasting: Schema.optionalKey(Schema.Boolean)
+  isLasting: Schema.optionalKey(Schema.Boolean),
+  /** The first four bytes of an object that is not encrypted or is damaged. A caller that knows its format can tell. */
+  plainMagic: Schema.optionalKey(Schema.Int)
 }) {}
 
 /**
@@ -103,7 +105,10 @@ export interface Archive {
    * caller may keep and modify the pieces.
    */
   read(name: string): Effect.Effect<Chunks<ArchiveError> | undefined, ArchiveError, Scope.Scope>
-  /** The objects whose names begin with `prefix`, in the order of their names' UTF-8 bytes. */
+  /**
+   * The objects whose names begin with `prefix`, in the order of their names' UTF-8 bytes. A listing is not atomic: it
+   * can lack both the objects that are deleted and the objects that are created while it runs.
+   */
   list(prefix: string, options?: ListOptions): Stream.Stream<ListedObject, ArchiveError>
   /** Deletes an object. Also succeeds if the object is absent. */
   delete(name: string): Effect.Effect<void, ArchiveError>

@@ -32,4 +32,6 @@ const placeOf = Effect.fnUntraced(function* (
 
 /** Validates the options, and returns the archive. It sends no request to the archive, and creates no folder. */
 export const openArchive = (options: ArchiveOptions, environment: Environment): Effect.Effect<Archive, ArchiveError> =>
-  Effect.zipWith(placeOf(options, environment), keysOf(options, environment), withKeys)
+  Effect.zipWith(placeOf(options, environment), keysOf(options, environment), (place, keys) =>
+    withKeys(place, keys, options.outerPrefix)
+  )

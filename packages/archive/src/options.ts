@@ -51,6 +51,8 @@ export interface ArchiveOptions {
    * whether the name exists before it uploads.
    */
   readonly hasOneWriter?: boolean
+  /** Set if the location may be this folder of another archive. Its objects are then encrypted under longer names. */
+  readonly outerPrefix?: string | undefined
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>

@@ -60,7 +60,8 @@ const beginningOf = Effect.fnUntraced(function* (chunks: Chunks<ArchiveError>, b
   return beginning
 })
 
-export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive => {
+/** See `ArchiveOptions.outerPrefix`. */
+export const withKeys = (archive: Archive, { reading, writing }: Keys, outerPrefix?: string): Archive => {
   const keysById = new Map(reading.flatMap((key) => (key === "none" ? [] : [[keyIdOf(key), key] as const])))
   return {
     ...archive,
@@ -81,10 +82,9 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
         if (beginning.length < magic.length) return yield* refuse("damaged", "is damaged: it is truncated")
         // Refuse an unencrypted object. Otherwise a person who can write to the archive could replace encrypted data
         // without having the key.
-        return yield* refuse(
-          "wrong-key",
-          'is not encrypted, or its beginning is damaged. If it was written without a key, add "none" to the old keys'
-        )
+        const message = `${archive.name}: ${name} is not encrypted, or its beginning is damaged. If it was written without a key, add "none" to the old keys`
+        const plainMagic = Buffer.from(beginning.subarray(0, 4)).readUInt32BE()
+        return yield* new ArchiveError({ reason: "wrong-key", message, plainMagic })
       }
       const header = decodeHeader(beginning.subarray(0, headerBytes))
       if (header === undefined) return yield* refuse("damaged", "is damaged: its header is truncated or modified")
@@ -98,13 +98,17 @@ export const withKeys = (archive: Archive, { reading, writing }: Keys): Archive 
             : `is encrypted with another key. Its key has the id ${header.keyId}, and the given keys have ${[...keysById.keys()].join(", ")}`
         )
       }
-      const cipher = new FrameCipher(key, header, name)
+      const names = outerPrefix === undefined ? [name] : [name, outerPrefix + name]
+      let ciphers = names.map((one) => new FrameCipher(key, header, one))
       const frames = new BlockReader(prepend(beginning.subarray(headerBytes), stored))
       return mapBlocks(frames, frameBytes + tagBytes, (frame) => {
-        const content = cipher.decrypt(frame)
-        return content
-          ? Effect.succeed(content)
-          : refuse("damaged", "is damaged: it was truncated, modified or renamed")
+        for (const cipher of ciphers) {
+          const content = cipher.decrypt(frame)
+          if (content === undefined) continue
+          ciphers = [cipher]
+          return Effect.succeed(content)
+        }
+        return refuse("damaged", "is damaged: it was truncated, modified or renamed")
       })
     })
   }

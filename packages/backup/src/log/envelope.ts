@@ -48,12 +48,15 @@ export const objectError = (archive: Archive, name: string, what: string): Backu
  */
 export const readSealedIfPresent = Effect.fnUntraced(function* (archive: Archive, name: string) {
   const fail = (what: string) => objectError(archive, name, what)
-  const bytes = yield* readWhole(archive, name)
+  const notOfLog = "is damaged, or is not an object of a backup's log"
+  const bytes = yield* Effect.mapError(readWhole(archive, name), (error) =>
+    error.plainMagic === undefined || error.plainMagic === magic ? error : fail(notOfLog)
+  )
   if (bytes === undefined) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = bytes.length - checksumBytes
   if (end < labelOffset) return yield* fail(`is truncated: it has only ${bytes.length} bytes`)
-  if (view.getUint32(0) !== magic) return yield* fail("is damaged, or is not an object of a backup's log")
+  if (view.getUint32(0) !== magic) return yield* fail(notOfLog)
   const sha256 = hex(bytes.subarray(end))
   if (hex(createHash("sha256").update(bytes.subarray(0, end)).digest()) !== sha256) {
     return yield* fail("is damaged: its checksum is wrong, so it was truncated or modified")

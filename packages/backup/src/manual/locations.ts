@@ -3,17 +3,18 @@
  * incremental backup to its predecessor.
  */
 import { isAbsolute, posix, relative, resolve } from "node:path"
-import { ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/internal"
+import { type Archive, ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
 import { readBase } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { absoluteLocation, isFolder, parseLocation } from "../common/location.ts"
+import { basePrefix } from "../log/Timeline.ts"
 
 /**
  * The encryption keys and the settings for S3. They apply to all backups of a chain. Omitted values are taken from the
  * environment.
  */
-export type Access = Omit<ArchiveOptions, "location">
+export type Access = Omit<ArchiveOptions, "location" | "outerPrefix">
 
 /**
  * Parses a location by the rules for manual backups, which accept more than the rules for continuous backups. Restores
@@ -44,8 +45,17 @@ export const locationFrom = (from: string, name: string): string => {
   return bucket + posix.join(path, name)
 }
 
-export const openLocation = (location: string, access: Access | undefined) =>
-  openArchive({ ...access, location }, process.env)
+/** A folder whose name is a number may be a base of a continuous backup, which can be read like a manual backup. */
+export const openLocation = (location: string, access: Access | undefined) => {
+  const timestamp = /[/\\](\d+)[/\\]*$/.exec(location)?.[1]
+  return openArchive({ ...access, location, outerPrefix: timestamp && basePrefix(BigInt(timestamp)) }, process.env)
+}
+
+/** Returns a function that opens a folder of the archive as an archive of its own. */
+export const folderOpener =
+  ({ name }: Archive, access: Access | undefined) =>
+  (folder: string) =>
+    openLocation(`${name.replace(/\/$/, "")}/${folder}`, access)
 
 /** Reads the manifests of the backup at the location, and of the earlier backups that it builds on. */
 export const readBackup = (location: string, access: Access | undefined) =>

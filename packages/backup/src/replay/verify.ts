@@ -4,9 +4,11 @@
  */
 
 import { type Archive, within } from "@reefkv/archive/internal"
-import { Effect, Result } from "effect"
+import { Effect, Result, Stream } from "effect"
+import { withArchiveRetries } from "../base/BaseError.ts"
+import { manifestName } from "../base/Manifest.ts"
 import { readRawCopy } from "../base/rawCopies.ts"
-import { findDamagedFiles, neededFiles, withFiles } from "../base/readBase.ts"
+import { findDamagedFiles, neededFiles, readBase, withFiles } from "../base/readBase.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import { dateOf } from "../log/calendar.ts"
@@ -14,7 +16,7 @@ import { isDamage } from "../log/findTimeline.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { openLogReader, type ReadError } from "../log/LogReader.ts"
 import { readAnnouncedBase } from "../log/readAnnouncedBase.ts"
-import { basePrefix, type Interval, restorableOf, type Timeline } from "../log/Timeline.ts"
+import { basePrefix, type Interval, restorableOf, type Timeline, unsentPrefix } from "../log/Timeline.ts"
 import { requireLog } from "./chooseSource.ts"
 import { restorableDespite } from "./damage.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
@@ -25,6 +27,8 @@ import { isEmptyBetween, isIntactByItself, skippedMax, startOfLog } from "./skip
  * The maximum number of problems that are listed. A lost folder of the log would otherwise list thousands of objects.
  */
 const problemsMax = 100
+
+type OpenFolder = (folder: string) => Effect.Effect<Archive, ReadError>
 
 export interface Verified {
   readonly bases: number
@@ -47,6 +51,9 @@ export interface Verified {
  */
 const problemOf = (error: ReadError) =>
   isDamage(error) || error.reason === "wrong-key" ? Effect.succeed(error.message) : Effect.fail(error)
+
+const problemsIn = (check: Effect.Effect<ReadonlyArray<string>, ReadError>) =>
+  Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
 
 const checkBases = Effect.fnUntraced(function* (archive: Archive, { bases }: Timeline, onProgress: OnProgress) {
   const damaged: Array<{ readonly timestamp: bigint; readonly problem: string; readonly isNeeded: boolean }> = []
@@ -75,11 +82,21 @@ const checkRawCopies = Effect.fnUntraced(function* (archive: Archive, { bases }:
   for (const { raw = [], timestamp } of bases) {
     for (const copy of raw) {
       const check = Effect.flatMap(readRawCopy(within(archive, basePrefix(timestamp)), copy), findDamagedFiles)
-      const problems = yield* Effect.catch(check, (error) => Effect.map(problemOf(error), (problem) => [problem]))
-      for (const problem of problems) damaged.push({ timestamp, problem })
+      for (const problem of yield* problemsIn(check)) damaged.push({ timestamp, problem })
     }
   }
   return damaged
+})
+
+/** Verifies the complete copies of databases with unsent writes. Each is a manual backup, and an archive of its own. */
+const checkUnsent = Effect.fnUntraced(function* (archive: Archive, openFolder: OpenFolder) {
+  const problems: Array<string> = []
+  for (const { name } of yield* withArchiveRetries(Stream.runCollect(archive.list(unsentPrefix)))) {
+    if (!name.endsWith(`/${manifestName}`)) continue
+    const copy = yield* openFolder(name.slice(0, name.lastIndexOf("/")))
+    problems.push(...(yield* problemsIn(Effect.flatMap(readBase(copy), findDamagedFiles))))
+  }
+  return problems
 })
 
 const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }: Timeline, onProgress: OnProgress) {
@@ -116,7 +133,11 @@ const checkLog = Effect.fnUntraced(function* (archive: Archive, { bases, last }:
 }, Effect.scoped)
 
 export const verifyArchive = Effect.fnUntraced(
-  function* (archive: Archive, onProgress?: OnProgress) {
+  function* (
+    archive: Archive,
+    onProgress?: OnProgress,
+    openFolder: OpenFolder = (name) => Effect.succeed(within(archive, name))
+  ) {
     const { damage, timeline: atStart } = yield* requireLog(archive)
     const damagedBases = yield* checkBases(archive, atStart, onProgress)
     const damagedCopies = yield* checkRawCopies(archive, atStart)
@@ -130,7 +151,8 @@ export const verifyArchive = Effect.fnUntraced(
     const harmless = log.harmless.filter(({ number }) => number >= (oldest?.firstLog ?? 0))
     const problems = [
       ...new Set([...bases, ...copies, ...harmless, ...objects].map(({ problem }) => problem)),
-      ...(damage ? [damage] : [])
+      ...(damage ? [damage] : []),
+      ...(yield* checkUnsent(archive, openFolder))
     ]
     const lostBases = bases.flatMap(({ isNeeded, timestamp }) => (isNeeded ? timestamp : []))
     const ends = timeline.bases.flatMap(({ end }) => end ?? [])

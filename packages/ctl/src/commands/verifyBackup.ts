@@ -21,10 +21,12 @@ const verifyManual = Effect.fnUntraced(function* (folder: string, access: Access
 })
 
 export const verifyBackup = Effect.fnUntraced(function* (folder: string, access: Access) {
-  const { openContinuous, verifyArchive } = yield* backups
+  const { folderOpener, openContinuous, verifyArchive } = yield* backups
   const archive = yield* openContinuous(folder, access)
   if (archive === undefined) return yield* verifyManual(folder, access)
-  const { bases, changes, objects, problems, ...found } = yield* showSteps((show) => verifyArchive(archive, show))
+  const { bases, changes, objects, problems, ...found } = yield* showSteps((show) =>
+    verifyArchive(archive, show, folderOpener(archive, access))
+  )
   const restorable = found.restorable.map(({ from, until }) => ({ from: timeOf(from), until: timeOf(until) }))
   const gaps = found.gaps.map(({ dateMs, reason }) => ({ after: timeOf(dateMs), reason }))
   const intact = problems.length === 0
