@@ -224,6 +224,8 @@ export interface RegionDetail {
   }>
   /** Newest first. */
   readonly leaders: ReadonlyArray<{ readonly storeId: number; readonly term: number; readonly sinceMs: number }>
+  /** True if the leader did not answer the request for its locks, so that an empty `locks` means nothing. */
+  readonly areLocksUnknown?: boolean
   /** At most 100. */
   readonly locks: ReadonlyArray<{
     readonly key: string
@@ -267,6 +269,12 @@ export type KeyRequest = { readonly isTransaction?: boolean } & (
 
 export interface KeyReply {
   readonly pairs: ReadonlyArray<{ readonly key: string; readonly value: string }>
+  /** Present if a scan's range has more keys than its limit: the `start` of the next page. */
+  readonly next?: string
+  /** True if a get, a scan or a delete found no key. Such a delete has changed nothing. */
+  readonly isMissing?: boolean
+  /** True if no key was found, but the other kind (raw or transactional) has this key, or a key in this range. */
+  readonly isOfOtherKind?: boolean
   readonly regionId: number
   readonly storeId: number
   readonly steps: ReadonlyArray<{ readonly text: string; readonly elapsedMs: number }>
@@ -274,7 +282,10 @@ export interface KeyReply {
   readonly startTs?: string
 }
 
-/** `POST /dashboard/api/actions`. The reply is a sentence that says what was started, as `{ "text": string }`. */
+/**
+ * `POST /dashboard/api/actions`. The reply is a sentence that says what was done or is still running, as
+ * `{ "text": string }`. An action that has failed is answered like a refused request.
+ */
 export type Action =
   | { readonly action: "split"; readonly regionId: number }
   | { readonly action: "merge"; readonly regionId: number; readonly targetId: number }

@@ -140,7 +140,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
       handler: (request) =>
         Effect.gen(function* () {
           const action = yield* body(ActionBody, yield* jsonBody(request))
-          return compact({ text: yield* carryOut(scheduler, action) })
+          return compact({ text: yield* carryOut(scheduler, feed.events, action) })
         })
     }
   ]

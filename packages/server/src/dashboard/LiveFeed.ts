@@ -30,6 +30,8 @@ const lingerMs = 30_000
 /** Finding problems looks at every region, so it is done in every fourth iteration only. */
 const problemsEvery = 4
 const pagesMax = 64
+/** A page reports a scheduler that has been silent for 7 s (apps/dashboard, Live.ts), which is three missed pings. */
+const pingMs = 2_000
 const rowsAtOnce = 512
 
 export interface LiveFeed {
@@ -165,7 +167,7 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
           stream.write([first.text, ...(log.after(first.id) ?? []).map(changeMessage)].join(""))
           pages.add(stream)
           return () => pages.delete(stream)
-        })
+        }, pingMs)
       }),
     events: () => events.all()
   }

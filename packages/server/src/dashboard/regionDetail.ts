@@ -67,6 +67,7 @@ export const regionDetail = Effect.fnUntraced(function* (
       state: peer.state
     })),
     leaders: leadersOf(regionId, events),
+    areLocksUnknown: locks === undefined,
     locks: locks ?? []
   }
   return detail

@@ -13,6 +13,7 @@ const isRare = (event: ProcessEvent): boolean => {
     case "LogCompacted":
     case "ConsistencyChecked":
     case "SnapshotRefused":
+    case "SplitKeyNotFound":
     case "OperatorStepReceived":
     case "OperatorStepSent":
     case "RegionHeartbeatRefused":

@@ -165,6 +165,8 @@ export const storeEventLine = (event: StoreEvent): EventLine => {
         "debug",
         `region ${event.regionId} was measured: ${counted(event.keys, "key")}, ${counted(event.bytes, "byte")}, ${counted(event.splitKeys, "split key")}`
       )
+    case "SplitKeyNotFound":
+      return line("debug", `region ${event.regionId} has no middle key at which it could be split`)
     case "SplitProposed":
       return line(
         "debug",

@@ -5,7 +5,7 @@
 import type { HttpRequest, HttpResponse, HttpStream } from "./HttpServer.ts"
 
 const PING_MS = 15_000
-/** A reader that has received nothing for this long has missed two pings, and closes its connection. */
+/** A reader that has received nothing for this long has missed at least two pings, and closes its connection. */
 export const SILENT_MS_MAX = 40_000
 
 export interface EventMessage {
@@ -23,13 +23,13 @@ export const lastEventId = (request: HttpRequest): string | undefined => {
 }
 
 /** Builds a streaming response. `open` starts sending messages, and returns a function that stops it. */
-export const eventStream = (open: (stream: HttpStream) => () => void): HttpResponse => ({
+export const eventStream = (open: (stream: HttpStream) => () => void, pingMs = PING_MS): HttpResponse => ({
   status: 200,
   contentType: "text/event-stream",
   // The connection's idle timer is stopped during the stream, so close the connection afterwards instead of reusing it.
   headers: { "cache-control": "no-store", "x-accel-buffering": "no", connection: "close" },
   body: (stream) => {
-    const ping = setInterval(() => stream.write(":\n\n"), PING_MS)
+    const ping = setInterval(() => stream.write(":\n\n"), pingMs)
     const close = open(stream)
     return () => {
       clearInterval(ping)

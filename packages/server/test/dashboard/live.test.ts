@@ -1,5 +1,5 @@
 /** The dashboard's port over sockets, with a real scheduler that gets its heartbeats from the test. */
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { connect } from "node:net"
 import { MemoryEngine } from "@reefkv/engine-memory"
 import { SchedulerService, type SchedulerServiceShape } from "@reefkv/scheduler"
@@ -140,6 +140,23 @@ describe("GET /dashboard/api/live", () => {
         expect((yield* nextRegions(again)).regions).toMatchObject([{ id: 2, keys: 3 }])
         yield* heartbeat(scheduler, whole, 4)
         expect((yield* nextRegions(again)).regions).toMatchObject([{ id: 2, keys: 4 }])
+      })
+    ))
+
+  test("a page gets a ping every 2 s, so that it can tell a quiet scheduler from a frozen one", () =>
+    run(
+      Effect.gen(function* () {
+        const { scheduler } = yield* start
+        const feed = yield* makeLiveFeed(scheduler, makeProcessEvents(Date.now), new Traffic(Date.now))
+        const { body } = yield* feed.open({ headers: {}, query: new URLSearchParams() })
+        const written = []
+        const intervals = spyOn(globalThis, "setInterval")
+        const close = body({ write: (text) => written.push(text), end: () => {} })
+        const [[ping, intervalMs]] = intervals.mock.calls
+        intervals.mockRestore()
+        ping()
+        close()
+        expect([intervalMs, written.at(-1)]).toEqual([2_000, ":\n\n"])
       })
     ))
 

@@ -30,6 +30,8 @@ export type StoreEvent =
       readonly keys: number
       readonly splitKeys: number
     })
+  /** The scheduler asked to halve the region, but the region is empty, or its last key holds most of its data. */
+  | (AtRegion & { readonly type: "SplitKeyNotFound" })
   | (AtRegion & {
       readonly type: "SplitAsked"
       readonly cause: SplitCause
