@@ -10,10 +10,15 @@ import { type City, readCities } from "./cities.ts"
 const populationMin = 2_000_000
 
 // The prefix keeps the plain names free for programs that are tried on this cluster.
-const countries = collection("demo_countries", { key: [String], value: unchecked<{ code: string; country: string }>() })
+const countries = collection("demo_countries", {
+  key: [String],
+  value: unchecked<{ code: string; country: string }>(),
+  index: ["country"]
+})
 const cities = collection("demo_cities", {
   key: [Number],
-  value: unchecked<{ city: string; code: string; population: number }>()
+  value: unchecked<{ city: string; code: string; population: number }>(),
+  index: ["city", "code"]
 })
 
 /** Writes nothing if either name is in use: the user may have edited the rows, or have a collection of that name. */

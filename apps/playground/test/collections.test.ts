@@ -7,8 +7,8 @@ const sample = [
   { name: "Gore", country: "NZ", population: 12_000 },
   { name: "Lima", country: "PE", population: 7_000_000 }
 ]
-const cities = collection("demo_cities", { key: [Number], value: unchecked() })
-const countries = collection("demo_countries", { key: [String], value: unchecked() })
+const cities = collection("demo_cities", { key: [Number], value: unchecked(), index: ["city", "code"] })
+const countries = collection("demo_countries", { key: [String], value: unchecked(), index: ["country"] })
 
 test("the large cities and their countries are filled once", async () => {
   await using db = await open()
@@ -22,7 +22,8 @@ test("the large cities and their countries are filled once", async () => {
 
 test("a user's collection of the same name is left alone", async () => {
   await using db = await open()
-  await db.in(cities).put([1], "mine")
+  const mine = db.in(collection("demo_cities", { key: [Number], value: unchecked() }))
+  await mine.put([1], "mine")
   await fillCollections(db, sample)
-  expect([await db.in(cities).get([1]), await db.in(countries).count()]).toEqual(["mine", 0])
+  expect([await mine.get([1]), await db.in(countries).count()]).toEqual(["mine", 0])
 })
