@@ -247,6 +247,70 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await heading(`${wanted + 1} regions on 3 stores`).waitFor()
   })
 
+  test("Pause also holds Traffic", async () => {
+    const own = await browser.newPage()
+    own.setDefaultTimeout(scaled(WAIT_MS))
+    await own.clock.install()
+    let rate = 7
+    const asked = []
+    await own.route("**/api/heat?*", (route) => {
+      asked.push(new URL(route.request().url()).searchParams.get("of"))
+      return route.fulfill({ json: { times: [0, 1000], bounds: ["", ""], values: [[rate]] } })
+    })
+    served = serve(worldOf("small"))
+    await visit(own, served, "#traffic")
+    await says(own.locator(".caption"), "7 writes/s in total")
+    await own.getByRole("button", { name: "Pause" }).click()
+    rate = 8
+    await own.clock.runFor(5_000)
+    expect(await own.locator(".caption").first().textContent()).toContain("7 writes/s in total")
+    // A paused page still loads what the user chooses. This request follows any that the elapsed time has caused.
+    await own.getByRole("radio", { name: "reads" }).click()
+    await says(own.locator(".caption"), "8 reads/s in total")
+    rate = 9
+    await own.clock.runFor(5_000)
+    await own.getByRole("radio", { name: "writes" }).click()
+    await says(own.locator(".caption"), "9 writes/s in total")
+    expect(asked.filter((of) => of === "reads")).toHaveLength(1)
+    rate = 10
+    await own.getByRole("button", { name: "Resume" }).click()
+    await says(own.locator(".caption"), "10 writes/s in total")
+    await own.close()
+  })
+
+  test("the value of a put does not become the end of a scan", async () => {
+    await start("small", "#keys")
+    await page.getByRole("radio", { name: "put" }).click()
+    await page.getByRole("textbox", { name: "Value" }).fill("14,000")
+    await page.getByRole("radio", { name: "scan" }).click()
+    expect(await page.getByRole("textbox", { name: "End key" }).inputValue()).toBe("")
+  })
+
+  test("a search for a missing region says so, and opens no other region", async () => {
+    const world = await start("small")
+    await page.getByRole("searchbox").fill("99999")
+    await page.keyboard.press("Enter")
+    await says(
+      page.getByRole("alert"),
+      `There is no region 99999. The key 99999 belongs to region ${world.regions[0].id}.`
+    )
+    expect(page.url()).toBe(served.url)
+    await page.getByRole("searchbox").fill(`region ${world.regions[1].id}`)
+    await page.keyboard.press("Enter")
+    await heading(`Region ${world.regions[1].id}`).waitFor()
+    expect(await page.getByRole("alert").count()).toBe(0)
+  })
+
+  test("a view that fails to render leaves the rest of the page", async () => {
+    await page.route("**/api/heat?*", (route) => route.fulfill({ json: { times: [] } }))
+    await start("small", "#traffic")
+    await says(page.getByRole("alert"), "This part of the page cannot be shown")
+    await says(page.locator(".status"), "All is well")
+    await page.getByRole("link", { name: "Stores" }).click()
+    await heading("Stores").waitFor()
+    await page.unroute("**/api/heat?*")
+  })
+
   test("says so when the scheduler is gone", async () => {
     await start("small")
     await served.stop()

@@ -1,4 +1,4 @@
-import { useCallback, useEffect, useMemo, useState, useSyncExternalStore } from "react"
+import { useCallback, useMemo, useState, useSyncExternalStore } from "react"
 import { CollectionsView } from "./collections/CollectionsView.tsx"
 import { Summary, useQueues } from "./collections/QueueSummary.tsx"
 import { TrafficView } from "./heat/TrafficView.tsx"
@@ -6,12 +6,15 @@ import { KeysView } from "./keys/KeysView.tsx"
 import { RegionMap } from "./map/RegionMap.tsx"
 import { AskContext, type Question } from "./parts/ask.ts"
 import { ConfirmDialog } from "./parts/ConfirmDialog.tsx"
+import { ErrorBoundary } from "./parts/ErrorBoundary.tsx"
 import { sentence } from "./parts/format.ts"
 import { Note } from "./parts/Note.tsx"
 import { none, PointedContext } from "./parts/pointed.ts"
-import type { Live } from "./state/Live.ts"
-import { type Route, useRoute } from "./state/route.ts"
-import { ClusterContext } from "./state/useLive.ts"
+import type { Live, Snapshot } from "./state/Live.ts"
+import { type Route, useHash, useRoute } from "./state/route.ts"
+import { useTitle } from "./state/title.ts"
+import { RetryContext } from "./state/useAnswer.ts"
+import { ClusterContext, HeldContext } from "./state/useLive.ts"
 import { Guide } from "./views/Guide.tsx"
 import { Header } from "./views/Header.tsx"
 import { Members } from "./views/Members.tsx"
@@ -55,18 +58,16 @@ const View = ({ route }: { readonly route: Route }) => {
   }
 }
 
-export const App = ({ live }: { readonly live: Live }) => {
-  const { cluster, connection, held } = useSyncExternalStore(live.subscribe, live.snapshot)
+const Page = ({ cluster, connection, held, onHold }: Snapshot & { readonly onHold: () => void }) => {
+  const hash = useHash()
   const route = useRoute()
-  const queues = useQueues(held)
+  const queues = useQueues()
   const [question, setQuestion] = useState<Question>()
   const [done, setDone] = useState("")
   const [regionIds, point] = useState(none)
   const pointed = useMemo(() => ({ regionIds, point }), [regionIds])
   const worst = connection === "lost" ? "no answer" : cluster?.problems[0]?.text
-  useEffect(() => {
-    document.title = worst === undefined ? "ReefKV" : `${sentence(worst)} · ReefKV`
-  }, [worst])
+  useTitle(route.view, hash, worst && sentence(worst))
   const ask = useCallback((next: Question) => {
     setDone("")
     setQuestion(next)
@@ -75,16 +76,24 @@ export const App = ({ live }: { readonly live: Live }) => {
   return (
     <ClusterContext value={cluster}>
       <AskContext value={ask}>
-        <Header view={route.view} held={held} onHold={live.toggleHeld} />
+        <Header view={route.view} held={held} onHold={onHold} />
         <main>
           {cluster === undefined ? (
-            <p className="status waiting">Waiting for the scheduler …</p>
+            <p className="status waiting">
+              {connection === "lost"
+                ? "The scheduler does not answer. This page reconnects automatically."
+                : "Waiting for the scheduler …"}
+            </p>
           ) : (
             <>
-              <Status lost={connection === "lost"} queues={queues} />
-              {route.view === "map" && <Summary {...queues} />}
+              <ErrorBoundary retryOn={[cluster, queues.value]}>
+                <Status lost={connection === "lost"} queues={queues} />
+                {route.view === "map" && <Summary {...queues} />}
+              </ErrorBoundary>
               <PointedContext value={pointed}>
-                <View route={route} />
+                <ErrorBoundary retryOn={[cluster, hash]}>
+                  <View route={route} />
+                </ErrorBoundary>
               </PointedContext>
               {question && (
                 <ConfirmDialog question={question} onClose={() => setQuestion(undefined)} onDone={setDone} />
@@ -95,5 +104,16 @@ export const App = ({ live }: { readonly live: Live }) => {
         <Note text={done} onGone={forget} />
       </AskContext>
     </ClusterContext>
+  )
+}
+
+export const App = ({ live }: { readonly live: Live }) => {
+  const snapshot = useSyncExternalStore(live.subscribe, live.snapshot)
+  return (
+    <HeldContext value={snapshot.held}>
+      <RetryContext value={true}>
+        <Page {...snapshot} onHold={live.toggleHeld} />
+      </RetryContext>
+    </HeldContext>
   )
 }

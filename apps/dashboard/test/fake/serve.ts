@@ -74,11 +74,17 @@ export const serve = (world: World, port = 0): Served => {
     const bytes = line({ type: "change", change })
     for (const page of pages) page.enqueue(bytes)
   }
+  const ping = setInterval(() => {
+    for (const page of pages) page.enqueue(encoder.encode(":\n\n"))
+  }, 2_000)
   return {
     url: `http://127.0.0.1:${server.port}/dashboard/`,
     play: (steps = 1) => {
       for (let i = 0; i < steps; i++) send(world.play())
     },
-    stop: () => server.stop(true)
+    stop: () => {
+      clearInterval(ping)
+      return server.stop(true)
+    }
   }
 }

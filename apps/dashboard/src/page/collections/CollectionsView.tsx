@@ -4,6 +4,7 @@ import { type ReactNode, useEffect, useState } from "react"
 import { whole } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { useHash } from "../state/route.ts"
+import { RefreshContext, useAnswer } from "../state/useAnswer.ts"
 import { MessageView } from "./MessageView.tsx"
 import { Pending } from "./parts.tsx"
 import { QueueView } from "./QueueView.tsx"
@@ -11,7 +12,6 @@ import { QueueChanges } from "./queueChanges.tsx"
 import { Rows } from "./Rows.tsx"
 import { RowView } from "./RowView.tsx"
 import { type CollectionsRoute, listLink, routeOf } from "./route.ts"
-import { RefreshContext, useAnswer } from "./useAnswer.ts"
 
 const Size = ({ collection: { backfill, hasMore, queue, rows } }: { readonly collection: CollectionRow }) => {
   const short = (count: number, isMore: boolean) => `${whole(count)}${isMore ? "+" : ""}`

@@ -1,11 +1,15 @@
+import { ErrorBoundary } from "../parts/ErrorBoundary.tsx"
 import { useHash } from "../state/route.ts"
+import { useTitle } from "../state/title.ts"
 import { CollectionsView } from "./CollectionsView.tsx"
 import { QueueSummary } from "./QueueSummary.tsx"
 import { routeOf } from "./route.ts"
 
 /** The page for an embedded database, which has no cluster to show. */
 export const DirectoryApp = () => {
-  const isFirstPage = routeOf(useHash()).name === undefined
+  const hash = useHash()
+  const isFirstPage = routeOf(hash).name === undefined
+  useTitle("collections", hash)
   return (
     <>
       <header>
@@ -14,7 +18,9 @@ export const DirectoryApp = () => {
         </a>
       </header>
       <main>
-        <CollectionsView>{isFirstPage && <QueueSummary />}</CollectionsView>
+        <ErrorBoundary retryOn={[hash]}>
+          <CollectionsView>{isFirstPage && <QueueSummary />}</CollectionsView>
+        </ErrorBoundary>
       </main>
     </>
   )

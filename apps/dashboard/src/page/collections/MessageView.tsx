@@ -1,11 +1,12 @@
 /** One message or dead letter in full. */
 import type { MessageDetail } from "@reefkv/server/internal/dashboard"
 import { api } from "../state/api.ts"
+import { queryWith } from "../state/route.ts"
+import { useAnswer } from "../state/useAnswer.ts"
 import { messageStates } from "./messageStates.ts"
 import { Pending, Time, Value, versionText } from "./parts.tsx"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
-import { listLink, queryWith } from "./route.ts"
-import { useAnswer } from "./useAnswer.ts"
+import { listLink } from "./route.ts"
 
 const Remedies = ({ letter: { id, position }, queue }: { readonly letter: MessageDetail; readonly queue: string }) => (
   <p className="changes">

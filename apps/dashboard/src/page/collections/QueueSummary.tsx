@@ -1,15 +1,15 @@
 /** For the first page: the queues with their dead letters and oldest messages, the most urgent first. Without queues it is empty. */
 import type { QueueFailures, QueueRow } from "@reefkv/server/internal/dashboard"
-import { useState } from "react"
 import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
+import { useAnswer } from "../state/useAnswer.ts"
 import { type Loaded, usePolled } from "../state/useLive.ts"
 import { countText, waitText } from "./parts.tsx"
 import { hasFailures, retriesText } from "./QueueFailures.tsx"
 import { listLink } from "./route.ts"
-import { useAnswer } from "./useAnswer.ts"
 
-const intervalMs = 10_000
+/** A failed read is repeated sooner, so that its error ends with its cause. */
+const intervalMs = (queues: unknown): number => (queues === undefined ? 2_000 : 10_000)
 /** More would push the map off the screen. */
 const queuesFirst = 3
 /** A shorter wait is ordinary, and counts for less than dead letters. */
@@ -98,13 +98,7 @@ export const Summary = ({
   )
 }
 
-/** While `held`, it keeps what it shows. */
-export const useQueues = (held: boolean): Loaded<ReadonlyArray<QueueRow>> => {
-  const { error, value } = usePolled("queues", api.queues, intervalMs)
-  const [shown, show] = useState(value)
-  if (!held && shown !== value) show(value)
-  return { value: shown, error }
-}
+export const useQueues = (): Loaded<ReadonlyArray<QueueRow>> => usePolled("queues", api.queues, intervalMs)
 
 /** It reads again only after a refresh. Each request opens the directory, which a forgotten page must not do again and again. */
 export const QueueSummary = () => <Summary {...useAnswer(api.queues)} />

@@ -4,13 +4,13 @@ import type { SubmitEvent } from "react"
 import { age, sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
-import { open } from "../state/route.ts"
+import { open, queryWith } from "../state/route.ts"
+import { useAnswer } from "../state/useAnswer.ts"
 import { messageStates } from "./messageStates.ts"
 import { countText, Pages, Pending, Time, waitText } from "./parts.tsx"
 import { HeldGroups, Retries } from "./QueueFailures.tsx"
 import { ChangeButton, PurgeButton } from "./queueChanges.tsx"
-import { listLink, messageLink, queryWith } from "./route.ts"
-import { useAnswer } from "./useAnswer.ts"
+import { listLink, messageLink } from "./route.ts"
 
 const Messages = (props: {
   readonly name: string
@@ -196,7 +196,7 @@ export const QueueView = ({ name, query }: { readonly name: string; readonly que
       )}
       {(state === "waiting" || state === "delayed") && page !== undefined && page.counts[state].count > 0 && (
         <p className="changes">
-          <PurgeButton queue={name} state={state} />
+          <PurgeButton key={state} queue={name} state={state} />
         </p>
       )}
       <form onSubmit={find}>

@@ -1,9 +1,10 @@
 /** One row in full, with links to the rows that share a part of its key or an indexed value. */
 import { bytes } from "../parts/format.ts"
 import { api } from "../state/api.ts"
+import { queryWith } from "../state/route.ts"
+import { useAnswer } from "../state/useAnswer.ts"
 import { type CollectionProps, Pending, Time, Value, versionText } from "./parts.tsx"
-import { listLink, queryWith } from "./route.ts"
-import { useAnswer } from "./useAnswer.ts"
+import { listLink } from "./route.ts"
 
 export const RowView = ({ collection, query }: CollectionProps) => {
   const { indexes, name } = collection

@@ -3,12 +3,13 @@ import type { RowsPage } from "@reefkv/server/dashboard"
 import { counted } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"
+import { queryWith } from "../state/route.ts"
+import { useAnswer } from "../state/useAnswer.ts"
 import { Backfill } from "./Backfill.tsx"
 import { type CollectionProps, Pages, Pending, Time } from "./parts.tsx"
 import { References } from "./References.tsx"
-import { listLink, queryWith, rowLink } from "./route.ts"
+import { listLink, rowLink } from "./route.ts"
 import { SearchForm } from "./SearchForm.tsx"
-import { useAnswer } from "./useAnswer.ts"
 
 const RowTable = ({ columns, name, rows }: RowsPage & { readonly name: string }) => {
   const hasExpiries = rows.some(({ expires }) => expires !== undefined)

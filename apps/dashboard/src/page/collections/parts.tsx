@@ -3,8 +3,8 @@
 import type { CollectionRow } from "@reefkv/server/dashboard"
 import type { Count, FullValue, PageLinks, QueueProgress } from "@reefkv/server/internal/dashboard"
 import { age, sentence, whole } from "../parts/format.ts"
+import type { Answer } from "../state/useAnswer.ts"
 import { listLink } from "./route.ts"
-import type { Answer } from "./useAnswer.ts"
 
 export interface CollectionProps {
   readonly collection: CollectionRow

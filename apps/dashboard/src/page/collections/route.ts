@@ -6,6 +6,8 @@
  *    #collections/emails?state=dead
  */
 
+import { type Changes, partsOf, queryWith, withQuery } from "../state/route.ts"
+
 export interface CollectionsRoute {
   /** A collection or a queue. Undefined if the address names none. */
   readonly name: string | undefined
@@ -24,24 +26,12 @@ const decoded = (text: string): string => {
 }
 
 export const routeOf = (hash: string): CollectionsRoute => {
-  const [path = "", ...query] = hash.split("?")
+  const { path, query } = partsOf(hash)
   const [, name, noun = ""] = path.split("/")
-  return { name: name ? decoded(name) : undefined, noun, query: new URLSearchParams(query.join("?")) }
+  return { name: name ? decoded(name) : undefined, noun, query }
 }
 
-type Changes = Readonly<Record<string, string | ReadonlyArray<string> | undefined>>
-
-/** The parameters of `base`, with others. Undefined removes one. */
-export const queryWith = (changes: Changes, base?: URLSearchParams): string => {
-  const query = new URLSearchParams(base)
-  for (const [name, values] of Object.entries(changes)) {
-    query.delete(name)
-    for (const value of [values ?? []].flat()) query.append(name, value)
-  }
-  return String(query)
-}
-
-const link = (path: string, query: string): string => `#collections/${path}${query === "" ? "" : `?${query}`}`
+const link = (path: string, query: string): string => withQuery(`#collections/${path}`, query)
 
 export const listLink = (name: string, changes: Changes = {}, base?: URLSearchParams): string =>
   link(encodeURIComponent(name), queryWith(changes, base))

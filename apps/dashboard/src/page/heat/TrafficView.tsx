@@ -8,7 +8,7 @@ import { ZoomButtons } from "../parts/ZoomButtons.tsx"
 import { api } from "../state/api.ts"
 import { positionOfKey } from "../state/cluster.ts"
 import { endName, startName } from "../state/keyText.ts"
-import { open, regionLink } from "../state/route.ts"
+import { open, regionLink, useChoice } from "../state/route.ts"
 import { useCluster, usePolled } from "../state/useLive.ts"
 import { HeatPicture } from "./HeatPicture.tsx"
 import type { HeatCell } from "./paintHeat.ts"
@@ -19,7 +19,7 @@ const pollMs = (heat: Heat | undefined): number => {
   return second - first > 1_000 ? 10_000 : 2_000
 }
 const ROWS_IN_VIEW_MIN = 4
-const ranges = { m5: "5 min", m15: "15 min", m60: "1 hour" } as const
+const ranges = { "5": "5 min", "15": "15 min", "60": "1 hour" } as const
 const sides = { writes: "writes", reads: "reads" } as const
 
 const describe = (heat: Heat, { column, row }: HeatCell): string =>
@@ -27,11 +27,11 @@ const describe = (heat: Heat, { column, row }: HeatCell): string =>
 
 export const TrafficView = () => {
   const { regions } = useCluster()
-  const [of, setOf] = useState<keyof typeof sides>("writes")
-  const [range, setRange] = useState<keyof typeof ranges>("m5")
+  const [of, setOf] = useChoice("of", sides, "writes")
+  const [range, setRange] = useChoice("minutes", ranges, "5")
   const [span, setSpan] = useState<Span>(whole)
   const [at, setAt] = useState<HeatCell>()
-  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range.slice(1))), pollMs)
+  const { value: heat, error } = usePolled(`${of} ${range}`, () => api.heat(of, Number(range)), pollMs)
   const rows = Math.max(1, (heat?.bounds.length ?? 0) - 1)
   const newest = heat?.values.at(-1)?.reduce((sum, value) => sum + value, 0)
   const known =
@@ -42,7 +42,9 @@ export const TrafficView = () => {
     setSpan(zoomed(span, factor, around, Math.min(1, ROWS_IN_VIEW_MIN / rows)))
   }
   const openRegion = (): void => {
-    const region = heat && known && regions[Math.max(0, positionOfKey(regions, heat.bounds[known.row]!))]
+    const bound = known && heat?.bounds[known.row]
+    if (bound === undefined) return
+    const region = regions.find(({ start }) => start === bound) ?? regions[positionOfKey(regions, bound)]
     if (region) open(regionLink(region.id))
   }
   return (

@@ -1,4 +1,4 @@
-import type { KeyReply, KeyRequest } from "@reefkv/server/dashboard"
+import type { KeyReply } from "@reefkv/server/dashboard"
 import { useMemo } from "react"
 import { counted, duration } from "../parts/format.ts"
 import { StepList } from "../parts/Steps.tsx"
@@ -6,13 +6,36 @@ import { StoreName } from "../parts/StoreName.tsx"
 import { regionLink } from "../state/route.ts"
 import { storiesOf } from "../state/stories.ts"
 import { useCluster } from "../state/useLive.ts"
+import { isRead, type KeyDraft, kindOf, linkOf } from "./request.ts"
 
-export const Answer = ({ request, reply }: { readonly request: KeyRequest; readonly reply: KeyReply }) => {
+const headingOf = ({ op }: KeyDraft, { isMissing, next, pairs, startTs }: KeyReply): string => {
+  const noun = `${kindOf(startTs !== undefined)} key`
+  if (op === "put") return "Done"
+  if (op === "delete") return isMissing ? `Nothing was deleted: no such ${noun}` : `Deleted the ${noun}`
+  if (pairs.length === 0) return op === "get" ? `No such ${noun}` : `No ${noun}s in this range`
+  return `${counted(pairs.length, noun)}${next === undefined ? "" : ", and more on the next page"}`
+}
+
+export const Answer = (props: {
+  readonly draft: KeyDraft
+  readonly reply: KeyReply
+  readonly isLaterPage: boolean
+}) => {
+  const { draft, isLaterPage, reply } = props
   const { stores } = useCluster()
-  const reads = request.op === "get" || request.op === "scan"
+  const isTransaction = reply.startTs !== undefined
+  const other = kindOf(!isTransaction)
   return (
     <>
-      <h2>{reads ? (reply.pairs.length === 0 ? "No such key" : counted(reply.pairs.length, "key")) : "Done"}</h2>
+      <h2>{headingOf(draft, reply)}</h2>
+      {reply.isOfOtherKind && (
+        <p className="pages">
+          {draft.op === "scan" ? `This range has ${other} keys.` : `A ${other} key has this name.`}{" "}
+          <a href={linkOf({ ...draft, op: isRead(draft) ? draft.op : "get", isTransaction: !isTransaction })}>
+            Show the {other} {draft.op === "scan" ? "keys" : "key"}
+          </a>
+        </p>
+      )}
       {reply.pairs.length > 0 && (
         <dl className="pairs">
           {reply.pairs.map((pair) => (
@@ -22,6 +45,12 @@ export const Answer = ({ request, reply }: { readonly request: KeyRequest; reado
             </div>
           ))}
         </dl>
+      )}
+      {(isLaterPage || reply.next !== undefined) && (
+        <p className="pages">
+          {isLaterPage && <a href={linkOf(draft)}>First page</a>}
+          {reply.next !== undefined && <a href={linkOf(draft, reply.next)}>Next</a>}
+        </p>
       )}
       <h3>
         Served by <a href={regionLink(reply.regionId)}>region {reply.regionId}</a> on{" "}

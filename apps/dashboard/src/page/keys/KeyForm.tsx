@@ -54,12 +54,9 @@ export const KeyForm = (props: {
             required={op !== "scan"}
             onChange={(key) => change(i, { key })}
           />
-          {(op === "put" || op === "scan") && (
-            <Field
-              label={op === "put" ? "Value" : "End key (optional)"}
-              value={entry.value}
-              onChange={(value) => change(i, { value })}
-            />
+          {op === "put" && <Field label="Value" value={entry.value} onChange={(value) => change(i, { value })} />}
+          {op === "scan" && (
+            <Field label="End key (optional)" value={draft.end} onChange={(end) => onChange({ ...draft, end })} />
           )}
         </div>
       ))}

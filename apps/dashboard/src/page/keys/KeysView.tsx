@@ -1,45 +1,90 @@
 /** Reads and writes keys, and shows the way that each request took. */
-import type { KeyReply, KeyRequest } from "@reefkv/server/dashboard"
-import { useState } from "react"
+import type { KeyReply } from "@reefkv/server/dashboard"
+import { useEffect, useState } from "react"
+import { Pending } from "../collections/parts.tsx"
 import { api, messageOf } from "../state/api.ts"
+import { open, partsOf, useHash } from "../state/route.ts"
+import { type Answer as Outcome, useAnswer } from "../state/useAnswer.ts"
 import { Answer } from "./Answer.tsx"
 import { KeyForm } from "./KeyForm.tsx"
-import { blank, type KeyDraft, requestOf } from "./request.ts"
+import { draftOf, isRead, type KeyDraft, linkOf, requestOf } from "./request.ts"
 
-interface Answered {
-  readonly request: KeyRequest
-  readonly reply: KeyReply
+const readKeys = (hash: string): Promise<KeyReply> => {
+  const { query } = partsOf(hash)
+  return api.keys(requestOf(draftOf(query), query.get("from") ?? undefined))
+}
+
+/** Runs the get or the scan of an address, and tells `onKind` which kind of keys the cluster has searched. */
+const Read = ({ hash, onKind }: { readonly hash: string; readonly onKind: (isTransaction: boolean) => void }) => {
+  const answer = useAnswer(readKeys, hash)
+  const reply = answer.value
+  const { query } = partsOf(hash)
+  useEffect(() => {
+    if (reply !== undefined) onKind(reply.startTs !== undefined)
+  }, [reply, onKind])
+  return reply ? (
+    <Answer draft={draftOf(query)} reply={reply} isLaterPage={query.has("from")} />
+  ) : (
+    <Pending {...answer} />
+  )
+}
+
+/** What the user has typed and written at one address. It ends when the browser goes to another address. */
+interface Visit {
+  readonly hash: string
+  readonly draft: KeyDraft
+  /** A write with neither a value nor an error is still running. */
+  readonly write?: Outcome<KeyReply> & { readonly draft: KeyDraft }
 }
 
 export const KeysView = () => {
-  const [draft, setDraft] = useState<KeyDraft>({ op: "get", entries: [blank], isTransaction: undefined })
-  const [busy, setBusy] = useState(false)
-  const [answer, setAnswer] = useState<Answered>()
-  const [error, setError] = useState("")
+  const hash = useHash()
+  const { query } = partsOf(hash)
+  const inAddress = draftOf(query)
+  const [visit, setVisit] = useState<Visit>({ hash, draft: inAddress })
+  if (visit.hash !== hash) setVisit({ hash, draft: inAddress })
+  /** Counts the submissions, so that the same read can be repeated. */
+  const [sends, setSends] = useState(0)
+  /** The kind of the last answer, which the form shows until the user chooses a kind. */
+  const [wasTransaction, setWasTransaction] = useState<boolean>()
+  const { write } = visit
+  const draft = { ...visit.draft, isTransaction: visit.draft.isTransaction ?? wasTransaction }
+  const isWriting = write !== undefined && write.value === undefined && write.error === undefined
+
   const send = async (): Promise<void> => {
-    const request = requestOf(draft)
-    setBusy(true)
-    setError("")
-    try {
-      const reply = await api.keys(request)
-      setAnswer({ request, reply })
-      setDraft((now) => ({ ...now, isTransaction: reply.startTs !== undefined }))
-    } catch (failure) {
-      setAnswer(undefined)
-      setError(messageOf(failure))
-    }
-    setBusy(false)
+    open(linkOf(draft))
+    setSends(sends + 1)
+    if (isRead(draft)) return setVisit({ hash: location.hash, draft })
+    const started = { draft }
+    setVisit({ hash: location.hash, draft, write: started })
+    const outcome: Outcome<KeyReply> = await api.keys(requestOf(draft)).then(
+      (value) => ({ value }),
+      (failure: unknown) => ({ error: messageOf(failure) })
+    )
+    if (outcome.value !== undefined) setWasTransaction(outcome.value.startTs !== undefined)
+    setVisit((now) => (now.write === started ? { ...now, write: { draft, ...outcome } } : now))
   }
   return (
     <div className="columns near">
       <section aria-labelledby="keys">
         <h2 id="keys">Keys</h2>
-        <KeyForm draft={draft} busy={busy} onChange={setDraft} onSend={send} />
+        <KeyForm
+          draft={draft}
+          busy={isWriting}
+          onChange={(next) => setVisit({ ...visit, draft: next })}
+          onSend={send}
+        />
       </section>
       <section aria-live="polite" aria-label="Answer">
-        {error !== "" && <p className="refusal">{error}</p>}
-        {answer && <Answer {...answer} />}
-        {!answer && error === "" && (
+        {isWriting ? (
+          <p className="empty">Writing …</p>
+        ) : write?.value !== undefined ? (
+          <Answer draft={write.draft} reply={write.value} isLaterPage={false} />
+        ) : write !== undefined ? (
+          <Pending {...write} />
+        ) : isRead(inAddress) && query.has("key") ? (
+          <Read key={sends} hash={hash} onKind={setWasTransaction} />
+        ) : (
           <p className="empty">
             The result appears here, with the steps of the request and the region and store that served it.
           </p>

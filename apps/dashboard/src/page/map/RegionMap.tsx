@@ -6,13 +6,13 @@ import { onKey } from "../parts/onKey.ts"
 import { usePointed } from "../parts/pointed.ts"
 import { positionOf } from "../state/cluster.ts"
 import { endName, startName } from "../state/keyText.ts"
-import { open, regionLink } from "../state/route.ts"
+import { open, regionLink, useChoice } from "../state/route.ts"
 import { useCluster } from "../state/useLive.ts"
 import { toPlace } from "./geometry.ts"
 import { LaneLabels } from "./LaneLabels.tsx"
 import { DenseLegend, Legend } from "./Legend.tsx"
-import { closeTo, regionAt, type Span, type WidthBy, whole, zoomed } from "./layout.ts"
-import { MapTools } from "./MapTools.tsx"
+import { closeTo, regionAt, type Span, whole, zoomed } from "./layout.ts"
+import { MapTools, widths } from "./MapTools.tsx"
 import { Picture } from "./Picture.ts"
 import { useDrag } from "./useDrag.ts"
 
@@ -33,7 +33,7 @@ export const RegionMap = ({ selectedId }: { readonly selectedId: number }) => {
   const { regions, stores } = cluster
   const canvas = useRef<HTMLCanvasElement>(null)
   const picture = useRef<Picture>(undefined)
-  const [by, setBy] = useState<WidthBy>("size")
+  const [by, setBy] = useChoice("width", widths, "size")
   const [span, setSpan] = useState<Span>(whole)
   const [pointedId, setPointedId] = useState(0)
   const [width, setWidth] = useState(0)

@@ -1,5 +1,7 @@
 import { type FormEvent, type ReactNode, useEffect, useRef, useState } from "react"
 import { messageOf } from "../state/api.ts"
+import { sentence } from "./format.ts"
+import { TextWithCode } from "./TextWithCode.tsx"
 
 export interface Wording {
   readonly title: string
@@ -25,12 +27,15 @@ export const Confirm = (props: {
   const confirm = async (event: FormEvent): Promise<void> => {
     event.preventDefault()
     setBusy(true)
+    setError("")
     try {
       const { text } = await run()
       onDone(text)
       dialog.current?.close()
     } catch (failure) {
-      setError(messageOf(failure))
+      // The user may have closed the dialog while the request was running.
+      if (dialog.current?.open) setError(messageOf(failure))
+      else onDone(`Error: ${messageOf(failure)}`)
       setBusy(false)
     }
   }
@@ -43,7 +48,7 @@ export const Confirm = (props: {
         {children}
         {error !== "" && (
           <p className="refusal" role="alert">
-            {error}
+            <TextWithCode text={sentence(error)} />
           </p>
         )}
         <div className="buttons">

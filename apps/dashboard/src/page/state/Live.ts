@@ -31,30 +31,41 @@ export class Live {
   }
 
   connectionLost(): void {
-    this.#show({ ...this.#snapshot, connection: this.#cluster === undefined ? "connecting" : "lost" })
+    this.#show({ ...this.#snapshot, connection: "lost" })
+  }
+
+  /** Any bytes, such as a ping or a part of a large message, show that the scheduler answers. */
+  bytesArrived(): void {
+    if (this.#snapshot.connection !== "lost") return
+    this.#show({ ...this.#snapshot, connection: this.#cluster === undefined ? "connecting" : "live" })
   }
 
   readonly toggleHeld = (): void => this.#show({ ...this.#snapshot, held: !this.#snapshot.held })
 
   #show(next: Snapshot): void {
-    this.#snapshot = next.held ? next : { ...next, cluster: this.#cluster }
+    this.#snapshot = next.held && next.cluster !== undefined ? next : { ...next, cluster: this.#cluster }
     for (const listener of this.#listeners) listener()
   }
 }
 
 const RECONNECT_MS = 2000
-/** The server sends a comment every 15 s, so a stream without a byte for this long has lost its connection. */
+/** The server sends a comment every 2 s, so a scheduler that sends no byte for this long is reported as not answering. */
+const ANSWER_MS_MAX = 7000
+/** A silent stream is closed only after this time, because a busy scheduler would have to build the whole state again. */
 const SILENT_MS_MAX = 40_000
 
 /**
  * Reads server-sent events until the stream ends, fails or becomes silent. `EventSource` cannot detect silence, because
  * it reports neither comments nor the progress of a large message on a slow link.
  */
-const readStream = async (url: string, lastId: string, onMessage: (id: string, data: string) => void) => {
+const readStream = async (live: Live, url: string, lastId: string, onMessage: (id: string, data: string) => void) => {
   const connection = new AbortController()
-  const watch = () => setTimeout(() => connection.abort(), SILENT_MS_MAX)
+  const watch = () => [
+    setTimeout(() => live.connectionLost(), ANSWER_MS_MAX),
+    setTimeout(() => connection.abort(), SILENT_MS_MAX)
+  ]
   const lost = () => undefined
-  let timer = watch()
+  let timers = watch()
   try {
     const headers = { accept: "text/event-stream", ...(lastId !== "" && { "last-event-id": lastId }) }
     const response = await fetch(url, { headers, cache: "no-store", signal: connection.signal }).catch(lost)
@@ -63,8 +74,9 @@ const readStream = async (url: string, lastId: string, onMessage: (id: string, d
     for (let held = ""; ;) {
       const piece = await reader?.read().catch(lost)
       if (piece === undefined || piece.done) return
-      clearTimeout(timer)
-      timer = watch()
+      for (const timer of timers) clearTimeout(timer)
+      timers = watch()
+      live.bytesArrived()
       const messages = (held + decoder.decode(piece.value, { stream: true })).split("\n\n")
       held = messages.pop() ?? ""
       for (const message of messages) {
@@ -75,7 +87,7 @@ const readStream = async (url: string, lastId: string, onMessage: (id: string, d
       }
     }
   } finally {
-    clearTimeout(timer)
+    for (const timer of timers) clearTimeout(timer)
     connection.abort()
   }
 }
@@ -90,7 +102,7 @@ export const follow = (live: Live, url: string): (() => void) => {
   }
   const connect = (): void => {
     if (isStopped) return
-    void readStream(url, lastId, onMessage).finally(() => {
+    void readStream(live, url, lastId, onMessage).finally(() => {
       live.connectionLost()
       setTimeout(connect, RECONNECT_MS)
     })

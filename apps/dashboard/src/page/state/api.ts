@@ -27,6 +27,9 @@ const keyHeader = (): Record<string, string> => {
   return key === null ? {} : { authorization: `Bearer ${encodeURIComponent(key)}` }
 }
 
+/** The server has rejected the request itself (status 4xx), so repeating the request would not help. */
+export class BadRequest extends Error {}
+
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
     body === undefined
@@ -35,12 +38,14 @@ const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const response = await fetch(`./api/${path}`, { ...init, signal: AbortSignal.timeout(answerMsMax) }).catch(
     (error: unknown) => {
       const isLate = error instanceof DOMException && error.name === "TimeoutError"
-      throw isLate ? new Error(`${location.host} did not answer within ${answerMsMax / 1000} s`) : error
+      const what = isLate ? `did not answer within ${answerMsMax / 1000} s` : "cannot be reached"
+      throw new Error(`${location.host} ${what}`, { cause: error })
     }
   )
   if (response.ok) return (await response.json()) as A
   const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined
-  throw new Error(refusal?.error ?? `the server answered with status ${response.status}`)
+  const message = refusal?.error ?? `the server answered with status ${response.status}`
+  throw response.status < 500 ? new BadRequest(message) : new Error(message)
 }
 
 export const api = {

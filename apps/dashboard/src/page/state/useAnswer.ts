@@ -1,5 +1,5 @@
 import { createContext, use, useEffect, useState } from "react"
-import { messageOf } from "../state/api.ts"
+import { BadRequest, messageOf } from "./api.ts"
 
 export interface Answer<A> {
   readonly value?: A
@@ -10,22 +10,38 @@ export interface Answer<A> {
 export const RefreshContext = createContext(0)
 
 /**
+ * Whether a failed request is repeated until it succeeds, so that an error ends with its cause. The page of a directory
+ * does not retry, because each of its requests opens the directory.
+ */
+export const RetryContext = createContext(false)
+const retryMs = 2000
+
+/**
  * Asks again when the query changes, and after a refresh. During a refresh the last answer stays. The answer to another query is never
  * returned, because it would be shown under the wrong heading.
  */
 export const useAnswer = <A>(ask: (query: string) => Promise<A>, query = ""): Answer<A> => {
   const refreshes = use(RefreshContext)
   const [last, setLast] = useState<Answer<A> & { readonly query: string }>()
+  const retries = use(RetryContext)
   // biome-ignore lint/correctness/useExhaustiveDependencies: a refresh repeats the same request
   useEffect(() => {
     let isWanted = true
-    ask(query).then(
-      (value) => isWanted && setLast({ query, value }),
-      (error: unknown) => isWanted && setLast({ query, error: messageOf(error) })
-    )
+    let timer: ReturnType<typeof setTimeout> | undefined
+    const attempt = (): void =>
+      void ask(query).then(
+        (value) => isWanted && setLast({ query, value }),
+        (error: unknown) => {
+          if (!isWanted) return
+          setLast({ query, error: messageOf(error) })
+          if (retries && !(error instanceof BadRequest)) timer = setTimeout(attempt, retryMs)
+        }
+      )
+    attempt()
     return () => {
       isWanted = false
+      clearTimeout(timer)
     }
-  }, [ask, query, refreshes])
+  }, [ask, query, refreshes, retries])
   return last?.query === query ? last : {}
 }

@@ -12,20 +12,28 @@ export const useCluster = (): ClusterState => {
   return asSeen(cluster)
 }
 
+/** True while the user has paused the page. */
+export const HeldContext = createContext(false)
+
 export interface Loaded<A> {
   readonly value: A | undefined
   readonly error: string
 }
 
-/** Loads again at intervals while the component is there. A new `key` forgets the old value. */
+/**
+ * Loads again at intervals while the component is there. A new `key` forgets the old value. A paused page keeps its
+ * value, and loads only a value that it lacks.
+ */
 export const usePolled = <A>(
   key: string,
   load: () => Promise<A>,
   intervalMs: number | ((value: A | undefined) => number)
 ): Loaded<A> => {
   const [loaded, setLoaded] = useState<Loaded<A> & { readonly key: string }>({ key, value: undefined, error: "" })
+  const held = useContext(HeldContext)
   // biome-ignore lint/correctness/useExhaustiveDependencies: the key names everything that `load` depends on.
   useEffect(() => {
+    if (held && loaded.key === key && loaded.value !== undefined) return
     let timer: ReturnType<typeof setTimeout> | undefined
     let gone = false
     const again = async (): Promise<void> => {
@@ -41,13 +49,14 @@ export const usePolled = <A>(
             error: messageOf(error)
           }))
       }
-      if (!gone) timer = setTimeout(again, typeof intervalMs === "number" ? intervalMs : intervalMs(value))
+      if (gone || (held && value !== undefined)) return
+      timer = setTimeout(again, typeof intervalMs === "number" ? intervalMs : intervalMs(value))
     }
     void again()
     return () => {
       gone = true
       clearTimeout(timer)
     }
-  }, [key, intervalMs])
+  }, [key, intervalMs, held])
   return loaded.key === key ? loaded : { value: undefined, error: "" }
 }

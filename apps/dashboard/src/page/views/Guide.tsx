@@ -7,7 +7,18 @@ import { useCluster } from "../state/useLive.ts"
 export const Guide = () => {
   const { events, regions, replicas } = useCluster()
   const ask = useAsk()
-  const largest = regions.reduce((best, region) => (region.bytes > best.bytes ? region : best), regions[0]!)
+  if (regions.length === 0) {
+    return (
+      <section className="panel guide" aria-labelledby="guide">
+        <h2 id="guide">The map is empty</h2>
+        <p className="empty">
+          The first <Term name="store" /> that joins creates a <Term name="region" /> for all keys. The map shows it
+          without a reload.
+        </p>
+      </section>
+    )
+  }
+  const largest = regions.reduce((best, region) => (region.bytes > best.bytes ? region : best))
   const versions = regions.map((region) => region.version)
   const led = regions.find((region) => transferQuestion(region).storeIds.length > 0)
   return (

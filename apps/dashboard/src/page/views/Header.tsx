@@ -1,13 +1,5 @@
 import { type ViewName, views } from "../state/route.ts"
-
-const titles: { readonly [view in ViewName]: string } = {
-  map: "Map",
-  traffic: "Traffic",
-  stores: "Stores",
-  scheduling: "Scheduling",
-  keys: "Keys",
-  collections: "Collections"
-}
+import { viewTitles } from "../state/title.ts"
 
 export const Header = (props: { readonly view: ViewName; readonly held: boolean; readonly onHold: () => void }) => (
   <header>
@@ -17,7 +9,7 @@ export const Header = (props: { readonly view: ViewName; readonly held: boolean;
     <nav aria-label="Views">
       {views.map((view) => (
         <a key={view} href={`#${view}`} aria-current={view === props.view ? "page" : undefined}>
-          {titles[view]}
+          {viewTitles[view]}
         </a>
       ))}
     </nav>

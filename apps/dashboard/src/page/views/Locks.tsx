@@ -2,13 +2,20 @@ import type { RegionDetail } from "@reefkv/server/dashboard"
 import { counted, duration } from "../parts/format.ts"
 import { Term } from "../parts/Term.tsx"
 
-export const Locks = ({ locks }: { readonly locks: RegionDetail["locks"] }) => (
+/** The server sends at most this many. */
+const LOCKS_MAX = 100
+
+export const Locks = ({ areLocksUnknown, locks }: RegionDetail) => (
   <>
     <h3>
       Current <Term name="lock">locks</Term>
     </h3>
     {locks.length === 0 ? (
-      <p className="empty">No transaction holds a lock in this region.</p>
+      <p className="empty">
+        {areLocksUnknown
+          ? "The locks are not known, because the region's leader does not answer."
+          : "No transaction holds a lock in this region."}
+      </p>
     ) : (
       <ul className="plain">
         {locks.map((lock) => (
@@ -19,5 +26,6 @@ export const Locks = ({ locks }: { readonly locks: RegionDetail["locks"] }) => (
         ))}
       </ul>
     )}
+    {locks.length >= LOCKS_MAX && <p className="empty">These are the first {LOCKS_MAX} locks. There may be more.</p>}
   </>
 )

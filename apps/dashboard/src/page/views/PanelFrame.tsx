@@ -1,5 +1,5 @@
 import { type KeyboardEvent, type ReactNode, useEffect, useRef } from "react"
-import { open } from "../state/route.ts"
+import { mapLink, open } from "../state/route.ts"
 
 /** Takes the focus when it opens, and gives it back to the map when it closes, by button or by Escape. */
 export const PanelFrame = (props: { readonly title: string; readonly children: ReactNode }) => {
@@ -10,7 +10,7 @@ export const PanelFrame = (props: { readonly title: string; readonly children: R
     heading.current?.scrollIntoView({ block: "nearest" })
   }, [props.title])
   const close = (): void => {
-    open("#map")
+    open(mapLink())
     document.querySelector<HTMLElement>(".picture")?.focus()
   }
   const press = (event: KeyboardEvent): void => {

@@ -10,6 +10,7 @@ import {
   useAsk
 } from "../parts/ask.ts"
 import { bytes, clock, counted, rateOf } from "../parts/format.ts"
+import { Omitted } from "../parts/Omitted.tsx"
 import { StoreName } from "../parts/StoreName.tsx"
 import { Term } from "../parts/Term.tsx"
 import { api } from "../state/api.ts"
@@ -44,7 +45,7 @@ export const RegionPanel = ({ id }: { readonly id: number }) => {
       <Peers region={region} detail={detail.value} />
       {detail.error !== "" && <p className="refusal">{detail.error}</p>}
       {detail.value && <Leaders detail={detail.value} />}
-      {detail.value && <Locks locks={detail.value.locks} />}
+      {detail.value && <Locks {...detail.value} />}
       <History id={id} />
     </PanelFrame>
   )
@@ -122,24 +123,24 @@ const Leaders = ({ detail }: { readonly detail: RegionDetail }) => {
           </li>
         ))}
       </ol>
+      <Omitted shown={LEADERS_MAX} of={detail.leaders.length} />
     </>
   )
 }
 
 const History = ({ id }: { readonly id: number }) => {
   const { events } = useCluster()
-  const stories = storiesOf(events)
-    .filter((story) => story.regionIds.includes(id))
-    .slice(0, STORIES_MAX)
+  const stories = storiesOf(events).filter((story) => story.regionIds.includes(id))
   if (stories.length === 0) return null
   return (
     <div className="stories">
       <h3>Recent events of this region</h3>
       <ol>
-        {stories.map((story) => (
+        {stories.slice(0, STORIES_MAX).map((story) => (
           <StoryLine key={story.key} story={story} />
         ))}
       </ol>
+      <Omitted shown={STORIES_MAX} of={stories.length} />
     </div>
   )
 }

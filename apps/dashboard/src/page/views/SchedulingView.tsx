@@ -1,6 +1,7 @@
 /** What the scheduler is changing, and why it leaves the rest alone. */
 import type { OperatorRow } from "@reefkv/server/dashboard"
 import { duration } from "../parts/format.ts"
+import { Omitted } from "../parts/Omitted.tsx"
 import { Term } from "../parts/Term.tsx"
 import { balancerText } from "../parts/words.ts"
 import { regionLink } from "../state/route.ts"
@@ -50,6 +51,7 @@ export const SchedulingView = () => {
             <StoryLine key={story.key} story={story} />
           ))}
         </ol>
+        <Omitted shown={DONE_MAX} of={done.length} />
       </section>
       <section aria-labelledby="schedulers">
         <h2 id="schedulers">Balancers, and why they are idle</h2>

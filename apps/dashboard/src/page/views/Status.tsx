@@ -32,6 +32,7 @@ const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
           region {id}
         </a>
       ))}
+      {Math.max(problem.storeIds.length, problem.regionIds.length) > LINKS_MAX && "and more"}
     </span>
   </li>
 )
@@ -99,6 +100,7 @@ export const Status = ({ lost, queues = noQueues }: { readonly lost: boolean; re
                       queue <bdi>{name}</bdi>
                     </a>
                   ))}
+                  {troubled.length > LINKS_MAX && "and more"}
                 </span>{" "}
               </>
             )}

@@ -72,6 +72,7 @@ export const StoresView = () => {
           </tr>
         ))}
       </Table>
+      {stores.length === 0 && <p className="empty">A store appears here as soon as it has joined.</p>}
     </section>
   )
 }

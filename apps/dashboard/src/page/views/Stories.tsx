@@ -2,9 +2,10 @@
 import { useState } from "react"
 import { Choice } from "../parts/Choice.tsx"
 import { clock } from "../parts/format.ts"
+import { Omitted } from "../parts/Omitted.tsx"
 import { none, usePointed } from "../parts/pointed.ts"
 import { StepList, StepTrack } from "../parts/Steps.tsx"
-import { regionLink } from "../state/route.ts"
+import { regionLink, useChoice } from "../state/route.ts"
 import type { Story } from "../state/Story.ts"
 import { storiesOf } from "../state/stories.ts"
 import { useCluster } from "../state/useLive.ts"
@@ -30,6 +31,7 @@ const empty: { readonly [kind in Kind]: string } = {
 }
 
 const SHOWN_MAX = 40
+const LINKS_MAX = 8
 const OF_EACH_KIND = 4
 
 export const StoryLine = ({ story }: { readonly story: Story }) => {
@@ -53,11 +55,12 @@ export const StoryLine = ({ story }: { readonly story: Story }) => {
         <StepList steps={story.steps} running={story.outcome === "running"} />
         {story.regionIds.length > 0 && (
           <p className="links">
-            {story.regionIds.slice(0, 8).map((id) => (
+            {story.regionIds.slice(0, LINKS_MAX).map((id) => (
               <a key={id} href={regionLink(id)}>
                 region {id}
               </a>
             ))}
+            {story.regionIds.length > LINKS_MAX && `and ${story.regionIds.length - LINKS_MAX} more`}
           </p>
         )}
       </details>
@@ -77,7 +80,7 @@ const newest = (stories: ReadonlyArray<Story>): ReadonlyArray<Story> => {
 
 export const Stories = () => {
   const { events } = useCluster()
-  const [kind, setKind] = useState<Kind>("all")
+  const [kind, setKind] = useChoice("events", kinds, "all")
   /** The lines that stay in place while a person points at them or has the focus on one. */
   const [held, setHeld] = useState<ReadonlyArray<string>>()
   const stories = storiesOf(events)
@@ -105,6 +108,11 @@ export const Stories = () => {
           <StoryLine key={story.key} story={story} />
         ))}
       </ol>
+      {kind !== "all" ? (
+        <Omitted shown={shown.length} of={wanted.length} />
+      ) : (
+        shown.length < stories.length && <p className="empty">These are the newest of each kind.</p>
+      )}
     </section>
   )
 }
