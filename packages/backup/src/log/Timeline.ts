@@ -12,9 +12,7 @@ import { dateOf, datesOf, type Interval, isForgotten, timesOf } from "./calendar
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"
 import { findLastNumber, logName, readChainObject, readLogObject } from "./readLog.ts"
 
-export const basesPrefix = "base/"
-export const unsentPrefix = "unsent/"
-export const basePrefix = (timestamp: bigint): string => `${basesPrefix}${timestamp}/`
+export { basePrefix, basesPrefix, unsentPrefix } from "../common/folders.ts"
 
 export interface Timeline {
   readonly last: LogHead

@@ -7,8 +7,8 @@ import { type Archive, ArchiveError, type ArchiveOptions, openArchive } from "@r
 import { Effect } from "effect"
 import { readBase } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
+import { basePrefix } from "../common/folders.ts"
 import { absoluteLocation, isFolder, parseLocation } from "../common/location.ts"
-import { basePrefix } from "../log/Timeline.ts"
 
 /**
  * The encryption keys and the settings for S3. They apply to all backups of a chain. Omitted values are taken from the
