@@ -1,6 +1,6 @@
 /** The locks that protect the next run of a transaction after a conflict. */
 import { expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
+import { composeTimestamp, kvrpcpb } from "@reefkv/wire"
 import { failure, type Setting, start, text } from "./setting.ts"
 
 const manyKeys = Array.from({ length: 20 }, (_, i) => `k${i + 10}`)
@@ -230,4 +230,54 @@ test("a large rerun waits only a second for the rollback of its last run", async
   }
   await losing(t, keys, ["k11", "k12"])
   expect(lockedMs[1]).toBeWithin(1_000, 1_500)
+})
+
+const aheadWays = {
+  "one key": [["a"], () => {}],
+  "a second key": [["c", "a"], () => {}],
+  "two regions": [["a", "x"], () => {}],
+  "a lock after the read": [["a"], (t: Setting, txn) => t.run(txn.lock(["a"]))]
+}
+
+test.each(Object.keys(aheadWays))("no update is lost while commits are ahead of the scheduler: %s", async (way) => {
+  await using t = await start()
+  const [keys, afterRead] = aheadWays[way]
+  // Another client's read from the future raises the commit timestamps that the store calculates.
+  t.network = (request) => {
+    t.network = t.deliver
+    const version = request.value.version + composeTimestamp(1_000, 0)
+    return t.deliver({ ...request, value: { ...request.value, version } })
+  }
+  await t.client.snapshot().getAsync("b")
+  const increment = async (txn) => {
+    for (const key of keys) {
+      const value = Number(text(await txn.getAsync(key)) ?? 0)
+      await afterRead(t, txn)
+      txn.put(key, `${value + 1}`)
+    }
+  }
+  for (let i = 0; i < 5; i++) await t.client.transactionAsync(increment, { isolation: "serializable" })
+  await t.pause(2_000)
+  for (const key of keys) expect(await t.stored(key)).toBe("5")
+  await expectNothingLeft(t, keys)
+})
+
+test("a lock that is granted to an earlier run is removed, although the next run has another timestamp", async () => {
+  await using t = await start()
+  let runs = 0
+  const body = async (txn) => {
+    await txn.getAsync("a")
+    if (++runs === 1) await t.client.transactionAsync((other) => other.put("a", "other"))
+    if (runs === 2) {
+      await t.rivalLock("c", 300)
+      void failure(t.run(txn.lock(["c"])))
+      await t.pause(10)
+      await t.rivalPut("a")
+    }
+    txn.put("a", "new")
+  }
+  await t.client.transactionAsync(body)
+  await t.pause(400)
+  expect(runs).toBe(3)
+  await expectNothingLeft(t, ["a", "c"])
 })

@@ -290,6 +290,13 @@ export const inTransactions: MutantsByName = {
     in: "makeDeadlockLink",
     from: "for (const { entry } of reports.values()) send(DeadlockRequestType.Detect, entry)"
   },
+  "first-lock-wait-unreported": {
+    what: "the wait for a function's first lock is hidden from the detector of deadlocks",
+    workload: "scenario/txn/deadlock-at-first-lock",
+    in: "BodyLocks.ask",
+    from: "isFirstLock: false",
+    to: "isFirstLock: !txn.blocksOthers"
+  },
   "locked-value-outdated": {
     what: "a pessimistic lock ignores versions that are newer than its timestamp",
     workload: "append",

@@ -112,7 +112,8 @@ export class LockWait {
     const deadlineMs = answerDeadlineMs(call, sentMs)
     if (items.length > 1) {
       // The values of all keys may not fit into one reply.
-      const all = parts.each(items, deadlineMs, make, ({ value }, taken) => onReply(value, taken), { shrink: true })
+      const options = { shrink: true, takesLateReplies: true }
+      const all = parts.each(items, deadlineMs, make, ({ value }, taken) => onReply(value, taken), options)
       return Effect.as(all, refused)
     }
     return Effect.callback((resume) =>

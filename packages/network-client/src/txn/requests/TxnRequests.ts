@@ -70,11 +70,11 @@ export class TxnRequests {
     deadlineMs: number,
     make: (group: ReadonlyArray<Item>) => BatchCommand<Reply, Item>,
     onReply: (reply: Reply, taken: ReadonlyArray<Item>) => KvError | undefined = () => undefined,
-    { cutOf, shrink = false }: Partial<Pick<Batch<Reply, Item>, "cutOf" | "shrink">> = {}
+    options: Partial<Pick<Batch<Reply, Item>, "cutOf" | "shrink" | "takesLateReplies">> = {}
   ): Effect.Effect<void, KvError> {
     const [only] = items
     // A single key does not need to be grouped by region.
-    if (only !== undefined && items.length === 1) {
+    if (only !== undefined && items.length === 1 && options.takesLateReplies !== true) {
       const { command } = make(items)
       return Effect.flatMap(this.routing.runner.runUntil(command, deadlineMs), ({ reply }) => {
         const refusal = onReply(reply, items)
@@ -86,9 +86,9 @@ export class TxnRequests {
       deadlineMs,
       make,
       onReply: (reply, _, taken) => onReply(reply, taken),
-      shrink,
-      cutOf,
-      mayPace: true
+      shrink: false,
+      mayPace: true,
+      ...options
     })
   }
 }

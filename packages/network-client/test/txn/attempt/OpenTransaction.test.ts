@@ -254,7 +254,7 @@ describe("an attempt", () => {
     expect(t.requests("pessimisticRollback")).toEqual([])
   })
 
-  test("tells the stores whether it holds locks already", async () => {
+  test("exempts only the first lock of a rerun from deadlock detection", async () => {
     const t = scripted()
     t.on("prewrite", conflictOn("a"))
     const body = async (txn) => {
@@ -263,7 +263,7 @@ describe("an attempt", () => {
     }
     await inside(t, body, { attempts: 2 })
     expect(t.requests("pessimisticLock").map(({ isFirstLock }) => isFirstLock)).toEqual([
-      true,
+      false,
       false,
       true,
       false,

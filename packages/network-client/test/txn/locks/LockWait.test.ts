@@ -55,6 +55,16 @@ test("a lock that is granted after an interruption is still reported, so that it
   expect(granted).toEqual([{ key: bytes("a"), value: bytes("1"), conflictTs: 7n }])
 })
 
+test("the late locks of an interrupted call with several keys are reported too", () => {
+  const { advance, answers, ask, fork, granted } = setUp()
+  answers.pessimisticLock = () => ({ values: [bytes("1")], afterMs: 50 })
+  const asking = fork(ask("abc"))
+  advance(10)
+  asking.interruptUnsafe()
+  advance(50)
+  expect(granted.map(({ key }) => ({ key }))).toEqual(itemsOf("abc"))
+})
+
 test("a request that fails ends the wait with its error", () => {
   const { answers, ask, failureOf } = setUp()
   answers.pessimisticLock = () => unreachable

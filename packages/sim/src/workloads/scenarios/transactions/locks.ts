@@ -137,6 +137,27 @@ export const transactions: Scenarios = {
       }
     }
   },
+  "txn/deadlock-at-first-lock": {
+    what: "a deadlock between stores is found at once, although one of its waits began before any lock was held",
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.splitOverStores("m")
+      const startedMs = s.world.nowMs
+      const bodies = [
+        (txn: Transaction) => Effect.andThen(add(txn, "z", Effect.sleep(200)), add(txn, "a")),
+        (txn: Transaction) =>
+          Effect.all([Effect.delay(add(txn, "z"), 80), Effect.delay(add(txn, "a"), 100)], {
+            concurrency: 2,
+            discard: true
+          })
+      ]
+      const begun = bodies.map((body) => t.begin("two additions", (client) => client.transaction(body)))
+      for (const one of begun) t.end("two additions", one)
+      const tookMs = s.world.nowMs - startedMs
+      s.assert(tookMs < deadlockMs, `two transactions in a deadlock needed ${tookMs.toFixed(0)} ms`)
+      s.assert(t.read("a", "z").join() === "2,2", "an addition was lost")
+    }
+  },
   "txn/many-lock-waits": {
     what: "of many transactions that wait for one lock, each continues soon after the one before it",
     plot: (s) => {
