@@ -5,6 +5,7 @@ import { health, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope, Stream } from "effect"
 import { version } from "../../../package.json"
 import { freePort } from "../../process/src/testing/freeAddresses.ts"
+import { drainOptions } from "../src/drain.ts"
 import {
   type Binding,
   bidi,
@@ -455,3 +456,33 @@ test("health: SERVING for the process and its services, NOT_FOUND for others; Wa
       watch.cancel()
     })
   ))
+
+test.each([GrpcCode.ok, GrpcCode.unavailable])("a paused stream gets its last responses before status %d", (code) =>
+  run(
+    Effect.gen(function* () {
+      const ids = [1, 2, 3, 4, 5]
+      const binding = bidi(Tikv.methods.BatchCommands, (sink) => ({
+        message: () => {
+          for (const id of ids) sink.write(tikvpb.BatchCommandsResponse.create({ requestIds: [id] }))
+          if (code === GrpcCode.ok) sink.end()
+          else sink.fail(code, "as planned")
+        },
+        halfClosed: () => {},
+        cancelled: () => {}
+      }))
+      const { channel } = yield* serve([binding])
+      const got: Array<number> = []
+      const ended = yield* Deferred.make<GrpcError | undefined>()
+      const listener = {
+        message: ({ requestIds }) => {
+          got.push(...requestIds)
+          stream.pause()
+        },
+        ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
+      }
+      const stream = channel.bidi(Tikv.methods.BatchCommands, listener, drainOptions)
+      stream.write(tikvpb.BatchCommandsRequest.create())
+      expect([(yield* Deferred.await(ended))?.code ?? GrpcCode.ok, got]).toEqual([code, ids])
+    })
+  )
+)

@@ -366,3 +366,23 @@ describe("limits of what clients can make the server hold", () => {
       })
     ))
 })
+
+test.each([
+  ["a second request", message(requestBytes)],
+  ["a request that is too large", Buffer.concat([Buffer.of(0), uint32(200_000)])],
+  ["a request that cannot be decompressed", message(requestBytes, 1)]
+])("a call that fails because of %s holds no memory afterwards", (_, fault) =>
+  run(
+    Effect.gen(function* () {
+      const { call, stats } = yield* serve([notingKeys().binding])
+      const incomplete = message(requestBytes).subarray(0, -1)
+      for (const parts of [
+        [message(requestBytes), fault],
+        [message(requestBytes), fault, incomplete]
+      ]) {
+        expect((yield* call(path, {}, Buffer.concat(parts)))["grpc-status"]).not.toBe("0")
+        expect(stats()).toMatchObject({ heldBytes: 0, openCalls: 0 })
+      }
+    })
+  )
+)
