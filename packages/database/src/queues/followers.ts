@@ -14,7 +14,8 @@
  * Release 0.13 knows neither `next` nor `followsAtMs`. It runs a follower like any delayed message, so none is lost or
  * stranded. The follower is not in the claim's `serial` or `earlier`, because 0.13 would then drop the job's `again`.
  */
-import { attemptsOf, type IdClaim, isTaken, queueKeys, type Serial, serialOf, stateOf } from "@reefkv/format/internal"
+import { attemptsOf, type IdClaim, isTaken, queueKeys, serialOf, stateOf } from "@reefkv/format/internal"
+import type { Caller } from "./jobContext.ts"
 import { claimOf, isSame, type QueueRows, type Stored } from "./QueueRows.ts"
 
 /** A follower is due this long after the job's lease, so that the job's own message is taken first after a crash. */
@@ -55,24 +56,31 @@ const remove = async (rows: QueueRows, stored: Stored | undefined): Promise<void
 }
 
 /**
- * `sender` is the message whose job makes the call. The call sends a successor if that message has the id, and always
+ * `caller` is the job that makes the call. The call sends a successor if the job's message has the id, and always
  * if `isAgain` says that the id is the job's own. Deletes the message whose place the successor takes.
  */
 export const admit = async (
   rows: QueueRows,
   id: string,
-  sender: Serial | undefined,
+  caller: Caller | undefined,
   isAgain: boolean
 ): Promise<Admission> => {
   const claim = await rows.claims.get(...queueKeys.id(id))
   if (claim === undefined) return { type: "add" }
-  if (sender !== undefined && isSame(claim.serial, sender)) {
+  const sender = caller?.serial
+  if (sender !== undefined && [claim.serial, ...(claim.ended ?? [])].some((serial) => isSame(serial, sender))) {
     await remove(rows, await followerOf(rows, claim))
-    const earlier = claim.untilMs === undefined ? [sender, ...(claim.earlier ?? [])].slice(0, earlierMax) : []
+    const earlier = claim.untilMs === undefined ? [claim.serial, ...(claim.earlier ?? [])].slice(0, earlierMax) : []
     return { type: "add", inherited: { ...claim, earlier } }
   }
   const nowMs = await rows.nowMs()
-  if (claim.untilMs !== undefined) return nowMs < claim.untilMs ? { type: "drop" } : { type: "add" }
+  if (claim.untilMs !== undefined) {
+    const isReserved = nowMs < claim.untilMs
+    if (!isReserved) return { type: "add" }
+    // After `done`, another message has taken the id and has finished. Without `done`, the caller has lost its message
+    // to another attempt, so its successor is a duplicate.
+    return isAgain && caller?.hasCalledDone ? { type: "add", inherited: { ...claim, earlier: [] } } : { type: "drop" }
+  }
   const holder = await rows.find(claim.serial)
   if (holder === undefined) return { type: "add" }
   const follower = await followerOf(rows, claim)

@@ -8,8 +8,13 @@
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { Serial } from "@reefkv/format/internal"
 
-export interface CallingJob {
+/** The job that sends a message. */
+export interface Caller {
   readonly serial: Serial
+  hasCalledDone?: true
+}
+
+export interface CallingJob extends Caller {
   /** The name of the queue and the id of the message. A job that a copy of 0.13 runs has neither. */
   readonly queue?: string
   readonly id?: string | undefined

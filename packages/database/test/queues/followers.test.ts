@@ -390,3 +390,22 @@ test("a handler that runs again sends no second successor while the first one ru
   await pause(60_000)
   expect(log).toEqual(["first", "successor", "first"])
 })
+
+test.each(Object.keys(successors))(
+  "a successor by %s runs although a kept message with keepId has finished after done, and the id stays reserved",
+  async (how) => {
+    const worker = start()
+    const finish = async (job) => {
+      await pause(200)
+      await worker.db.transaction(job.done)
+      await pause(2_000)
+      await successors[how](job, worker.jobs)
+    }
+    const { log } = logged(finish, {}, worker)
+    const jobs = await sendDuring({}, { keepId: "1d" })
+    await pause(60_000)
+    await jobs.send("duplicate", { id: "x" })
+    await pause(60_000)
+    expect(log.filter((line) => line !== "end")).toEqual(["first", "second", "successor"])
+  }
+)

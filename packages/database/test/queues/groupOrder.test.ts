@@ -1,6 +1,8 @@
 /** The order of the messages of a group. */
 import { expect, test } from "bun:test"
 import { laneOf, queueKeys } from "@reefkv/format/internal"
+import { z } from "zod"
+import { queue } from "../../../reefkv/src/index.ts"
 import { jobWorld, never, work } from "./jobWorld.ts"
 
 const { pause, rows, start, world } = jobWorld()
@@ -165,4 +167,24 @@ test("the rows of a group whose messages an older package has ended hold nothing
 
 test("keepOrder must be a boolean", () => {
   expect(() => record({ keepOrder: "yes" })).toThrow('keepOrder must be true or false, got "yes"')
+})
+
+test.each([
+  ["is slow", () => pause(500).then(() => "free"), [4, 1, 2, 3]],
+  ["fails", () => pause(500).then(() => crypto.randomUUID()), [4, 2, 3]],
+  ["outlasts the timeout", never, [4, 2, 3]]
+])("a message whose read %s holds back only the later ones of its group", async (_, wait, expected) => {
+  const { db } = start()
+  const n = z.number()
+  const plan = z
+    .string()
+    .prefault("free")
+    .transform((name) => (name === "free" ? wait() : name))
+  const [older, newer] = [{ n }, { n, plan }].map((fields) => db.in(queue("events", { value: z.object(fields) })))
+  await older.send({ n: 1 }, { group })
+  for (const n of [2, 3, 4]) await newer.send({ n, plan: "paid" }, { group: n === 4 ? "other" : group })
+  const got = []
+  newer.consume(({ value }) => got.push(value.n), { attempts: 1, concurrency: 4, timeout: "2s" })
+  await pause(5_000)
+  expect(got).toEqual(expected)
 })

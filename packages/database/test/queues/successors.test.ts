@@ -95,3 +95,69 @@ test("a dead letter has its group and priority", async () => {
   await pause(100)
   expect(await Array.fromAsync(jobs.dead())).toMatchObject([{ group: "ada", priority: -2 }])
 })
+
+test.each([{ id: "7" }, { id: "7", keepId: "1h" }, {}, { group: "ada" }])(
+  "done and again work in either order while the earlier steps still run: %j",
+  async (options) => {
+    const { db, jobs } = start()
+    const got = []
+    const finishes = {
+      "again first": (job) => db.transaction((tx) => job.again("last", {}, tx).then(() => job.done(tx))),
+      "done first": (job) => db.transaction((tx) => job.done(tx).then(() => job.again("last", {}, tx))),
+      "done before the previous step ends": async (job) => {
+        await db.transaction(job.done)
+        await pause(1_500)
+        await job.again("last")
+      }
+    }
+    const handle = async (job) => {
+      if (job.value === "last") return got.push(job.value)
+      const [how, left] = job.value
+      if (left === 0) return finishes[how](job)
+      await job.again([how, left - 1])
+      await pause(left * 1_000)
+    }
+    jobs.consume(handle, { concurrency: 5 })
+    for (const how of Object.keys(finishes)) {
+      for (const steps of [1, 2, 3]) {
+        await jobs.send([how, steps], { ...options, ...(options.id && { id: `${how} ${steps}` }) })
+        await pause(how.endsWith("first") ? 500 : 2_000)
+        expect(got.splice(0), `${how}, ${steps}`).toEqual(["last"])
+        await pause(4_000)
+      }
+    }
+    expect([got, await jobs.counts(), events]).toEqual([[], none, []])
+  }
+)
+
+test("a job that has lost its message does not restart a finished chain with keepId", async () => {
+  const { jobs } = start()
+  const got = []
+  const handle = async (job) => {
+    if (got.push(job.value) === 1) {
+      await job.postpone("1s")
+      await pause(5_000)
+    }
+    if (job.value === "first") await job.again("second")
+  }
+  await jobs.send("first", { id: "7", keepId: "1h" })
+  jobs.consume(handle, { concurrency: 2 })
+  await pause(10_000)
+  expect(got).toEqual(["first", "first", "second"])
+})
+
+test.each([{ id: "7" }, {}])("resend never gives an id to a second message: %j", async (options) => {
+  const { jobs } = start()
+  const id = await jobs.send("first", options)
+  const fail = async (job) => {
+    if (job.value === "first") await job.again("second", { delay: "1s" })
+    throw new Error("no")
+  }
+  const consumer = jobs.consume(fail, { attempts: 1 })
+  await pause(500)
+  expect(await jobs.resend(id)).toBe(false)
+  await pause(1_000)
+  await consumer.stop()
+  await jobs.resendAll()
+  expect(await jobs.counts()).toEqual({ ...none, waiting: 1, dead: 1 })
+})
