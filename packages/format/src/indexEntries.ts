@@ -90,11 +90,15 @@ const headOf = (collection: string, index: string): Uint8Array => {
   return head
 }
 
-/** Concatenates the parts of an entry's key. The result is a view into a shared slab. */
-const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uint8Array | undefined): Uint8Array => {
+const entryLength = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uint8Array | undefined): number => {
   let length = head.length + (packed?.length ?? 0)
   for (const part of parts) length += part.length
-  const entry = newBytes(length)
+  return length
+}
+
+/** Concatenates the parts of an entry's key. The result is a view into a shared slab. */
+const entryOf = (head: Uint8Array, parts: ReadonlyArray<Uint8Array>, packed: Uint8Array | undefined): Uint8Array => {
+  const entry = newBytes(entryLength(head, parts, packed))
   entry.set(head)
   let at = head.length
   for (const part of parts) {
@@ -203,12 +207,13 @@ export const newEntriesOf = (
   const entry = plain && entryOf(head, plain, index.isUnique ? undefined : packed)
   if (entry !== undefined && entry.length <= keyBytesMax) return [entry]
   const { isComplete, tuples } = tuplesOf(index, row)
-  const entries = tuples.map((tuple) => entryOf(head, tuple, index.isUnique && isComplete ? undefined : packed))
-  for (const { length } of entries) {
-    if (length <= keyBytesMax) continue
+  const tail = index.isUnique && isComplete ? undefined : packed
+  return tuples.map((tuple) => {
+    // Check each length first, because a long field beside an array would be copied once for each element.
+    const length = entryLength(head, tuple, tail)
+    if (length <= keyBytesMax) return entryOf(head, tuple, tail)
     throw new Unindexable(plainNameOf(index.field), `its entry takes ${length} bytes, and the limit is ${keyBytesMax}`)
-  }
-  return entries
+  })
 }
 
 /**
@@ -232,18 +237,21 @@ export const agreeInIndex = ({ field: name }: Index, one: unknown, other: unknow
 export const storedEntriesOf: typeof newEntriesOf = (collection, index, row, packed) =>
   unlessUnindexable(() => newEntriesOf(collection, index, row, packed))
 
-/** The sort keys of a stored row in the index, in ascending order. */
+/**
+ * The sort keys of a stored row in the index, in ascending order. They are built one at a time, because a row that is
+ * older than the index can have a field of any length beside an array.
+ */
 export const sortKeysOf = (
   collection: string,
   index: Omit<Index, "isUnique">,
   row: unknown,
   packed: Uint8Array
-): ReadonlyArray<Uint8Array> =>
-  unlessUnindexable(() =>
-    tuplesOf(index, row).tuples.map((tuple) => entryOf(headOf(collection, index.field), tuple, packed))
-  )
+): IteratorObject<Uint8Array, undefined> =>
+  unlessUnindexable(() => tuplesOf(index, row).tuples)
+    .values()
+    .map((tuple) => entryOf(headOf(collection, index.field), tuple, packed))
 
-const unlessUnindexable = (make: () => ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> => {
+const unlessUnindexable = <A>(make: () => ReadonlyArray<A>): ReadonlyArray<A> => {
   try {
     return make()
   } catch (error) {

@@ -2,17 +2,23 @@
  * Generates the ids for the rows of a `load`. The schema must see a row's id before the row is written, so serial ids
  * are reserved in blocks, each in a separate transaction. The unused ids of the last block are released, unless another
  * writer has created a row since.
+ *
+ * Invariant: a written row's id is never generated later, however the load ends. The id is either covered by a reserved
+ * block, or recorded by the transaction that writes the row.
  */
+import type { KvTransaction } from "@reefkv/client/facade"
 import { unpackKey } from "@reefkv/format/internal"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
-import { keepIds, lockIds, lockLastId, nextId, reserveIds } from "../keys/serialIds.ts"
+import { keepIds, lockIds, lockLastId, nextId, recordId, reserveIds } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 
 const blockIds = 2_048
 
 const noRows = (): ReadonlyArray<Uint8Array> => []
+
+const idOf = (packed: Uint8Array): number => Math.floor(Number(unpackKey(packed, ["number"])[0]))
 
 /** Thrown when ids cannot be reserved. This is a failure of the database, and not a bad row. */
 export class NoIds {
@@ -53,21 +59,25 @@ export class LoadedIds {
    */
   note(packed: Uint8Array): void {
     if (this.writer.definition.generate !== "serial") return
-    this.lastUsed = Math.max(this.lastUsed, Math.floor(Number(unpackKey(packed, ["number"])[0])))
+    this.lastUsed = Math.max(this.lastUsed, idOf(packed))
   }
 
-  /**
-   * Releases the unused ids, and records the ids that the rows supplied themselves, so that these ids are never
-   * generated later. Must be called after the last row.
-   */
+  /** Records the ids that the rows supplied themselves. Must be called in the transaction that has written the rows. */
+  async record(txn: KvTransaction, rows: ReadonlyArray<{ readonly packed: Uint8Array }>): Promise<void> {
+    const { generate, name } = this.writer.definition
+    if (generate !== "serial") return
+    const highest = Math.max(...rows.map(({ packed }) => idOf(packed)))
+    if (highest > this.lastReserved) recordId(txn, name, await lockIds(txn, name), highest)
+  }
+
+  /** Releases the unused ids. Must be called after the last row. */
   async finish(): Promise<void> {
     const { lastReserved, lastUsed } = this
     const { definition, write } = this.writer
-    if (definition.generate !== "serial") return
+    if (lastUsed >= lastReserved) return
     await write(noRows, async (txn) => {
       const { isReserved, lastId } = await lockIds(txn, definition.name)
-      const isOwnBlock = isReserved && lastId === lastReserved
-      await keepIds(txn, definition.name, isOwnBlock ? lastUsed : Math.max(lastUsed, lastId))
+      if (isReserved && lastId === lastReserved) await keepIds(txn, definition.name, lastUsed)
     })
   }
 

@@ -1,5 +1,5 @@
 /**
- * The ids of `generate: "serial"`. The key `serialKey` holds the highest id that `create` or a finished `load` has stored.
+ * The ids of `generate: "serial"`. The key `serialKey` holds the highest id that `create` or `load` has stored.
  *
  * A running `load` stores the end of its reserved block there, as a bigint. Every other writer stores a number, so the
  * load can tell whether an id of the block may have been used. All releases read both types.

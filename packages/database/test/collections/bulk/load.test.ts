@@ -218,3 +218,27 @@ test("generated uuids keep the order of the rows", async () => {
   await table.load(Array.from({ length: 300 }, (_, n) => ({ n })))
   expect((await table.list().values()).map(({ n }) => n)).toEqual([...Array(300).keys()])
 })
+
+test.each(["a bad row", "an abort", "a duplicate"])(
+  "the ids that a load wrote before %s are not generated",
+  async (end) => {
+    const table = db.in(
+      collection("ends", { key: [Number], keyFields: ["id"], generate: "serial", value: named, unique: ["name"] })
+    )
+    const aborting = new AbortController()
+    const last = { "a bad row": { id: "bad" }, "a duplicate": { id: 1_000_000, name: "1" } }[end]
+    const rows = [...Array.from({ length: 3_000 }, (_, i) => ({ id: i + 1, name: `${i + 1}` })), last]
+    const onProgress = () => end === "an abort" && aborting.abort(new Error("enough"))
+    expect(await failure(table.load(rows, { onProgress, signal: aborting.signal }))).toBeInstanceOf(Error)
+    const written = await table.count()
+    await table.delete(written)
+    expect((await table.create({ name: "new" })).id).toBe(written + 1)
+  }
+)
+
+test("a ttl with a fraction of a millisecond gives the expiry entry that the check expects", async () => {
+  await db.in(items).load([pair(1)], { ttl: "60000.25ms" })
+  await db.in(items).putMany([pair(2), pair(3)], { ttl: "60000.5ms" })
+  await db.in(items).expire([3], "70000.75ms")
+  expect(await db.checkIndexes(items)).toMatchObject({ faults: 0 })
+})
