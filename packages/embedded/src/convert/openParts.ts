@@ -10,7 +10,7 @@ import { Context, Effect, Layer, type Scope } from "effect"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { messageOf } from "../engines/customLayer.ts"
 import { engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
-import { guestIds, guestLockPath } from "../sharing/protocol/files.ts"
+import { guestIds, guestLockPaths } from "../sharing/protocol/files.ts"
 import type { Contents } from "./contents.ts"
 import { lacksLog, type Part } from "./layout.ts"
 
@@ -67,7 +67,7 @@ export const openContents = Effect.fnUntraced(function* (
 const refuseOtherUsers = (source: string) =>
   changeFiles(`${source} is in use`, () => {
     const guests = existsSync(join(source, "scheduler")) ? guestIds(source) : []
-    for (const path of [join(source, ".node.lock"), ...guests.map((id) => guestLockPath(source, id))]) {
+    for (const path of [join(source, ".node.lock"), ...guests.flatMap((id) => guestLockPaths(source, id))]) {
       lockForReading(path)()
     }
   })

@@ -1,6 +1,6 @@
 /** The bounds of what the owner of a directory keeps for other processes, on a time that the test sets. */
 import { afterAll, expect, test } from "bun:test"
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs"
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { composeTimestamp, kvrpcpb } from "@reefkv/wire"
@@ -40,6 +40,15 @@ test("a living guest holds all versions, but not for ever", () => {
   nowMs++
   expect(list.holdsVersions).toBe(false)
   guest.end()
+})
+
+test("a guest counts as living after its lock file is deleted, and leaves no file", () => {
+  const directory = newDirectory()
+  const guest = createGuestLock(directory)
+  rmSync(join(directory, "scheduler", `guest-${guest.id}.lock`))
+  expect(new GuestList(directory, [], () => 0).isAwaiting).toBe(true)
+  guest.end()
+  expect(readdirSync(join(directory, "scheduler"))).toEqual([])
 })
 
 test("locks live longer by the time that the owner was blocked, until guests could send heartbeats", () => {

@@ -8,7 +8,7 @@
 import { closeSync, constants, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { ensureFile, openNoFollow } from "@reefkv/disk/internal"
 
-const ownerPath = (lockPath: string): string => lockPath.replace(/\.lock$/, ".owner")
+const ownerPath = (lockPath: string): string => `${lockPath.replace(/\.lock$/, "")}.owner`
 
 export const isLockClaimed = (lockPath: string): boolean => {
   const path = ownerPath(lockPath)

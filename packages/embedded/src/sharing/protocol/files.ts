@@ -7,15 +7,16 @@ const folderOf = (directory: string): string => join(directory, "scheduler")
 
 export const historyPath = (directory: string): string => join(folderOf(directory), "history")
 export const writeLogPath = (directory: string): string => join(folderOf(directory), "guest-writes")
-export const guestLockPath = (directory: string, id: string): string => join(folderOf(directory), `guest-${id}.lock`)
+export const guestLockPaths = (directory: string, id: string): ReadonlyArray<string> =>
+  ["lock", "alive"].map((ending) => join(folderOf(directory), `guest-${id}.${ending}`))
 
 export const isGuestId = (text: string): boolean => /^[\da-f-]{36}$/.test(text)
 
 /** The ids of all guests that have a lock file, whether they are alive or not. */
-export const guestIds = (directory: string): ReadonlyArray<string> =>
-  readdirSync(folderOf(directory))
-    .map((name) => /^guest-(.*)\.lock$/.exec(name)?.[1] ?? "")
-    .filter(isGuestId)
+export const guestIds = (directory: string): ReadonlyArray<string> => {
+  const ids = readdirSync(folderOf(directory)).map((name) => /^guest-(.*)\.(lock|alive)$/.exec(name)?.[1] ?? "")
+  return [...new Set(ids)].filter(isGuestId)
+}
 
 /** Reads a text file. Returns the empty string if the file does not exist. */
 export const readText = (path: string): string => {

@@ -1,12 +1,14 @@
 /**
  * Each guest holds the lock of an empty file `scheduler/guest-<id>.lock`. The operating system releases it when the guest
  * exits, but not while the guest is busy or stopped. So a new owner knows which guests will reconnect, also from other containers.
+ *
+ * A guest also locks `guest-<id>.alive`, in case the `*.lock` files are deleted. Release 0.13 knows only the first file.
  */
 import { rmSync } from "node:fs"
 import { EngineError } from "@reefkv/engine"
 import { takeLock } from "@reefkv/engine-sqlite/internal"
 import { Result } from "effect"
-import { guestLockPath } from "./files.ts"
+import { guestLockPaths } from "./files.ts"
 
 export interface GuestLock {
   readonly id: string
@@ -23,12 +25,19 @@ const isHeld = (error: unknown): boolean => error instanceof EngineError && erro
 
 /** Throws if another process holds the lock. */
 const takeGuestLock = (directory: string, id: string): GuestLock => {
-  const path = guestLockPath(directory, id)
-  const { release } = takeLock(path)
+  const held = new Map<string, () => void>()
   const end = (): void => {
-    release()
-    // Ignore a failed removal, because the next owner removes leftover files.
-    Result.try(() => rmSync(path, { force: true }))
+    for (const [path, release] of held) {
+      release()
+      // Ignore a failed removal, because the next owner removes leftover files.
+      Result.try(() => rmSync(path, { force: true }))
+    }
+  }
+  try {
+    for (const path of guestLockPaths(directory, id)) held.set(path, takeLock(path).release)
+  } catch (error) {
+    end()
+    throw error
   }
   return { id, end }
 }
