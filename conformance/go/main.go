@@ -437,7 +437,7 @@ func (s *suite) refusals(ctx context.Context) {
 	short, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	s.check(s.client.Put(short, []byte(s.prefix+"cf"), []byte("v"), rawkv.SetColumnFamily("nonsense")) != nil, "an unknown column family was accepted")
-	s.check(s.client.Put(short, bytes.Repeat([]byte("k"), 5000), []byte("v")) != nil, "a key of 5,000 bytes was accepted")
+	s.check(s.client.Put(short, bytes.Repeat([]byte("k"), 9000), []byte("v")) != nil, "a key of 9,000 bytes was accepted")
 	s.check(s.client.Put(short, []byte(s.prefix+"large"), make([]byte, 7<<20)) != nil, "a value of 7 MiB was accepted")
 	got, err := s.client.Get(ctx, s.key(0))
 	s.check(err == nil && bytes.Equal(got, s.value(0)), "the store serves on after refusals: %v", err)

@@ -63,7 +63,7 @@ test.each([
   ["line 2: the text is not UTF-8; name the file's encoding with --encoding", Buffer.from("a\t1\nMüller\t2", "latin1")],
   ['line 3: expected key, a tab and a value; only a tab separates them, not ";"', "a\t1\r\n\r\nb;2"],
   ["line 1: expected key, a tab and a value; the key is empty", "\t1"],
-  ["line 3: the key has 5000 bytes, and the limit is 4096", `a\t"1\n2"\n${"k".repeat(5_000)}\t1`]
+  ["line 3: the key has 9000 bytes, and the limit is 8192", `a\t"1\n2"\n${"k".repeat(9_000)}\t1`]
 ])("a file is refused: %s", async (problem, content) => {
   expect(await loaded(content)).toStartWith(`a.tsv: ${problem}`)
 })

@@ -203,9 +203,9 @@ async fn column_families(s: &Suite, client: &RawClient) -> Result<()> {
 }
 
 async fn refusals(s: &Suite, client: &RawClient) -> Result<()> {
-    let refused = client.put(vec![b'k'; 5000], vec![1]).await;
+    let refused = client.put(vec![b'k'; 9000], vec![1]).await;
     s.check(matches!(refused, Err(Error::MultipleKeyErrors(_) | Error::KvError { .. })), || {
-        format!("a key of 5,000 bytes: {refused:?}")
+        format!("a key of 9,000 bytes: {refused:?}")
     });
     let refused = client.scan(s.key(0)..s.key(1), 10_241).await;
     s.check(matches!(refused, Err(Error::MaxScanLimitExceeded { .. })), || {

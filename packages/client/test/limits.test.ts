@@ -6,7 +6,7 @@ import { connect, type Kv, open } from "../src/index.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const mib = 1024 * 1024
-const longKey = "k".repeat(4_093)
+const longKey = "k".repeat(8_189)
 const longValue = new Uint8Array(6 * mib + 1)
 const aboveMessage = new Uint8Array(65 * mib)
 

@@ -62,7 +62,7 @@ test.each([
   [{ regionSplitKeys: 2_000_000 }, { regionMaxKeys: 3_000_000 }],
   [{ raftEntryMaxBytes: mib }, { valueMaxBytes: 783_360 }],
   [{ raftEntryMaxBytes: mib, valueMaxBytes: mib - 1_025 }, { keyMaxBytes: 1_024 }],
-  [{ valueMaxBytes: 12 * mib }, { raftEntryMaxBytes: 16 * mib + 4_097 }]
+  [{ valueMaxBytes: 12 * mib }, { raftEntryMaxBytes: 16 * mib + 8_193 }]
 ])("a store with %j has %j", (given, followed) => {
   expect(changed(store(given), defaultStoreConfig)).toEqual({ ...given, ...followed })
 })

@@ -25,11 +25,11 @@ test("the longest key that a store writes is that of engineLimits", async () => 
   })
   await using db = await open(":memory:", { engine })
   const rows = db.in(collection("rows", { key: [String], value: unchecked<number>() }))
-  const keys = Array.from({ length: 30 }, (_, i) => "k".repeat(4070 + i))
-  for (const [reason, put] of [
-    ["invalid-key", (key: string) => rows.put([key], 1)],
-    ["refused", (key: string) => db.raw.put(key, "1")]
+  for (const [reason, shortest, put] of [
+    ["invalid-key", 4070, (key: string) => rows.put([key], 1)],
+    ["refused", 8166, (key: string) => db.raw.put(key, "1")]
   ] as const) {
+    const keys = Array.from({ length: 30 }, (_, i) => "k".repeat(shortest + i))
     const results = await Promise.allSettled(keys.map(put))
     expect([results[0]?.status, results.at(-1)?.status]).toEqual(["fulfilled", "rejected"])
     expect(results.at(-1).reason).toMatchObject({ reason })

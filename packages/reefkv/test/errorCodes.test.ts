@@ -66,7 +66,7 @@ describe.each(["owner", "guest"])("the %s of a directory", (role) => {
     await using _owner = await ownerOf(directory)
     await using db = await open(directory)
     for (const [key, value] of [
-      ["k".repeat(5_000), "v"],
+      ["k".repeat(9_000), "v"],
       ["k", new Uint8Array(7 * 1024 ** 2)]
     ] as const) {
       expect(await causeOf(db.raw.put(key, value))).toEqual(["refused", "too-large"])

@@ -29,25 +29,25 @@ afterEach(async () => {
 })
 
 const kib = 1024
-const mib = 1024 * kib
+const mib = 1028 * kib
 const key = (length: number): Uint8Array => new Uint8Array(length).fill(0x6b)
 const value = (length: number): Uint8Array => new Uint8Array(length).fill(0x76)
 
 describe("limits", () => {
   test("every command accepts a key of 4 KiB and a value of 6 MiB, and rejects one byte more", async () => {
-    expect([defaultStorageConfig.keyMaxBytes, defaultStorageConfig.valueMaxBytes]).toEqual([4 * kib, 6 * mib])
+    expect([defaultStorageConfig.keyMaxBytes, defaultStorageConfig.valueMaxBytes]).toEqual([8 * kib, 6 * mib])
     const w = await world()
     const context = w.context()
     const put = (k: Uint8Array, v: Uint8Array) =>
       w.call(rawPut, kvrpcpb.RawPutRequest.create({ context, key: k, value: v }))
-    expect(await put(key(4 * kib), value(6 * mib))).toEqual({ regionError: undefined, error: "" })
-    const got = await w.call(rawGet, kvrpcpb.RawGetRequest.create({ context, key: key(4 * kib) }))
+    expect(await put(key(8 * kib), value(6 * mib))).toEqual({ regionError: undefined, error: "" })
+    const got = await w.call(rawGet, kvrpcpb.RawGetRequest.create({ context, key: key(8 * kib) }))
     expect(got.value.length).toBe(6 * mib)
     const writes = w.router.seen.write
 
-    const longKey = key(4 * kib + 1)
+    const longKey = key(8 * kib + 1)
     const longValue = value(6 * mib + 1)
-    const tooLongKey = `max key size exceeded, size: ${4 * kib + 1}, limit: ${4 * kib}`
+    const tooLongKey = `max key size exceeded, size: ${8 * kib + 1}, limit: ${8 * kib}`
     const tooLongValue = `max value size exceeded, size: ${6 * mib + 1}, limit: ${6 * mib}`
     expect((await put(longKey, value(1))).error).toContain(tooLongKey)
     expect((await put(key(1), longValue)).error).toContain(tooLongValue)

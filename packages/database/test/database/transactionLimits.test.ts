@@ -317,7 +317,7 @@ describe("bad input", () => {
   test("a watch prefix that is longer than a key", async () => {
     const watch = () => db.in(accounts).watch({ prefix: ["x".repeat(5_000)] })
     expect(watch).toThrow(/the prefix takes 50\d\d bytes, and the limit is 4092/)
-    const raw = Array.fromAsync(db.raw.watch({ prefix: "x".repeat(5_000) }))
+    const raw = Array.fromAsync(db.raw.watch({ prefix: "x".repeat(9_000) }))
     expect(await failure(raw)).toMatchObject({ reason: "invalid-argument", message: expect.stringContaining("prefix") })
   })
 

@@ -9,8 +9,8 @@
  * limits in its settings.
  */
 export const engineLimits: { readonly keyBytesMax: number; readonly valueBytesMax: number } = {
-  // One byte for the column family, a key of 4,096 bytes in memcomparable encoding, and a timestamp.
-  keyBytesMax: 1 + (4096 / 8 + 1) * 9 + 8,
+  // One byte for the column family, a key of 8,192 bytes in memcomparable encoding, and a timestamp.
+  keyBytesMax: 1 + (8192 / 8 + 1) * 9 + 8,
   // The size of the largest Raft entry. A stored value can be larger than a user's value, because a lock lists other
   // keys.
   valueBytesMax: 8 * 1024 * 1024

@@ -72,7 +72,7 @@ const faults: ReadonlyArray<
   [
     "cuts long keys",
     "keys can have",
-    "4626 bytes",
+    "9234 bytes",
     changing((one) => (one.type === "put" ? { ...one, key: one.key.subarray(0, 4625) } : one))
   ],
   [

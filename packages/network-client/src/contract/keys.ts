@@ -34,7 +34,8 @@ export const endsWithin = ({ end }: Range, region: Range): boolean =>
   region.end.length === 0 || (end.length > 0 && compareBytes(end, region.end) <= 0)
 
 /**
- * The longest key under the stores' default limit of 4,096 bytes, allowing for the four-byte prefix of API version V2.
+ * The longest key that stores of every release accept by default, allowing for the four-byte prefix of API version V2.
+ * The default limit is 4,096 bytes up to release 0.13.
  */
 export const usualKeyBytesMax = 4_092
 

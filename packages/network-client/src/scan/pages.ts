@@ -97,8 +97,8 @@ export const entriesIn = (codec: KeyCodec, reply: Parameters<typeof PairPage.ofR
   }
 }
 
-/** The length of an upper bound that is longer than any key that ReefKV accepts by default. */
-const highestKeyBytes = 4_097
+/** The length of an upper bound that is longer than any key that TiKV accepts by default. */
+const highestKeyBytes = 8_193
 
 /**
  * Calls `read` with the range to request. For a reverse scan on TiKV, an open end is replaced by a very high key,

@@ -76,7 +76,7 @@ const mib = 1024 * 1024
 
 export const defaultStorageConfig: StorageConfig = {
   apiVersion: "V1TTL",
-  keyMaxBytes: 4 * 1024,
+  keyMaxBytes: 8 * 1024,
   valueMaxBytes: 6 * mib,
   scanPairsMax: 10_240,
   replyMaxBytes: 64 * mib,

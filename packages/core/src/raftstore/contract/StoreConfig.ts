@@ -108,7 +108,7 @@ export const defaultStoreConfig: StoreConfig = {
   maxUncommittedBytes: 64 * mib,
   maxCommittedBytesPerReady: 16 * mib,
   raftEntryMaxBytes: 8 * mib,
-  keyMaxBytes: 4 * kib,
+  keyMaxBytes: 8 * kib,
   valueMaxBytes: 6 * mib,
   mailboxMax: 65_536,
   proposalsMaxPerRegion: 8_192,
