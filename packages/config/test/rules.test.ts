@@ -60,7 +60,7 @@ test.each([
   [{ heartbeatTicks: 12 }, { electionTicks: 60 }],
   [{ regionMaxBytes: 12 * mib }, { regionSplitBytes: 8 * mib }],
   [{ regionSplitKeys: 2_000_000 }, { regionMaxKeys: 3_000_000 }],
-  [{ raftEntryMaxBytes: mib }, { valueMaxBytes: 783_360 }],
+  [{ raftEntryMaxBytes: mib }, { valueMaxBytes: 780_288 }],
   [{ raftEntryMaxBytes: mib, valueMaxBytes: mib - 1_025 }, { keyMaxBytes: 1_024 }],
   [{ valueMaxBytes: 12 * mib }, { raftEntryMaxBytes: 16 * mib + 8_193 }]
 ])("a store with %j has %j", (given, followed) => {

@@ -27,7 +27,8 @@ test("the longest key that a store writes is that of engineLimits", async () => 
   const rows = db.in(collection("rows", { key: [String], value: unchecked<number>() }))
   for (const [reason, shortest, put] of [
     ["invalid-key", 4070, (key: string) => rows.put([key], 1)],
-    ["refused", 8166, (key: string) => db.raw.put(key, "1")]
+    ["refused", 8166, (key: string) => db.raw.put(key, "1")],
+    ["refused", 8166, (key: string) => db.raw.transaction((tx) => tx.put(key, "1"))]
   ] as const) {
     const keys = Array.from({ length: 30 }, (_, i) => "k".repeat(shortest + i))
     const results = await Promise.allSettled(keys.map(put))

@@ -29,12 +29,12 @@ afterEach(async () => {
 })
 
 const kib = 1024
-const mib = 1028 * kib
+const mib = 1024 * kib
 const key = (length: number): Uint8Array => new Uint8Array(length).fill(0x6b)
 const value = (length: number): Uint8Array => new Uint8Array(length).fill(0x76)
 
 describe("limits", () => {
-  test("every command accepts a key of 4 KiB and a value of 6 MiB, and rejects one byte more", async () => {
+  test("every command accepts a key of 8 KiB and a value of 6 MiB, and rejects one byte more", async () => {
     expect([defaultStorageConfig.keyMaxBytes, defaultStorageConfig.valueMaxBytes]).toEqual([8 * kib, 6 * mib])
     const w = await world()
     const context = w.context()

@@ -62,7 +62,7 @@ describe("open", () => {
 
   test("a scan continues after a key of the greatest length", async () => {
     await using kv = await open()
-    const keys = Array.from({ length: 513 }, (_, i) => `${1_000 + i}`.padEnd(4_092, "k"))
+    const keys = Array.from({ length: 513 }, (_, i) => `${1_000 + i}`.padEnd(8_188, "k"))
     await kv.putMany(keys.map((key) => [key, ""]))
     await kv.transaction((txn) => {
       for (const key of keys) txn.put(key, "")
