@@ -148,6 +148,28 @@ describe("timestamps", () => {
       })
     ))
 
+  test.each([
+    ["a disk that stays slower than the window gives timestamps without waits", [1_100, 1_100, 1_100], 4_400],
+    ["one long pause in a save does not lengthen the window", [600_000, 0, 0], 1_000]
+  ])("%s", (_, firstSavesMs, windowMsMax) =>
+    run(
+      Effect.gen(function* () {
+        const log = makeCommandLog(makeMemoryEngine({ disk: new MemoryDisk() }))
+        let saves = 0
+        const write = (...args) => Effect.delay(log.write(...args), firstSavesMs[Math.min(saves++, 2)])
+        const tso = yield* makeTso({ ...log, write }, yield* Clock.Clock, yield* log.load, () => 1_000)
+        yield* Effect.forkScoped(tso.saveEarly)
+        const first = yield* Effect.forkChild(tso.next(1))
+        yield* TestClock.adjust(firstSavesMs.reduce((sum, ms) => sum + ms))
+        expect(first.pollUnsafe()?._tag).toBe("Success")
+        for (let ms = 0; ms < 10_000; ms += 100) {
+          expect(tso.limitMs() - tso.nextUnsafe(1).physical).toBeWithin(1, windowMsMax + 1)
+          yield* TestClock.adjust(100)
+        }
+      })
+    )
+  )
+
   test("TSORace · Tso: batches of many callers never overlap", () =>
     run(
       Effect.gen(function* () {

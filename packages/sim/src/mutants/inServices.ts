@@ -84,6 +84,13 @@ export const inServices: MutantsByName = {
     in: "makeTso",
     from: "yield* log.write([limit], { sync: true })"
   },
+  "tso-window-ignores-disk": {
+    what: "the window of timestamps is used up before a slow disk has saved it",
+    workload: "scenario/txn/slow-disks",
+    in: "makeTso",
+    from: "savesPerWindow * Math.min(...savesMs)",
+    to: "0"
+  },
   "tso-follows-clock": {
     what: "timestamps fall when the clock is set back",
     workload: "mix",

@@ -73,6 +73,7 @@ import { transactions } from "./transactions/locks.ts"
 import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
 import { rerunLocks } from "./transactions/rerunLocks.ts"
+import { slowDisks } from "./transactions/slowDisks.ts"
 import { storeTimestamps } from "./transactions/storeTimestamps.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
@@ -139,7 +140,8 @@ const files = [
   largeRerunLocks,
   promises,
   lifecycle,
-  clocks
+  clocks,
+  slowDisks
 ]
 /**
  * Scenarios for mistakes that similar systems have made. Their names begin with `weak/`, and they run with
