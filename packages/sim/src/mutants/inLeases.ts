@@ -61,6 +61,20 @@ export const inLeases: MutantsByName = {
     from: "store.leaseClock.read(store.nowMs)",
     to: "store.nowMs"
   },
+  "lease-ignores-timestamps": {
+    what: "a leader whose clocks have both stood still serves transactions by the rest of its lease",
+    workload: "leases/transactions",
+    in: "isLeased",
+    from: "leaseClock.unseenMs(ts, monotonicMs)",
+    to: "0"
+  },
+  "short-pauses-forgotten": {
+    what: "each timestamp from the scheduler makes a store forget the time that it has missed",
+    workload: "scenario/lease/short-pauses",
+    in: "LeaseClock.onSchedulerTimestamp",
+    from: "leadMs > this.schedulerLeadMs",
+    to: "false"
+  },
   "follower-wakes-alone": {
     what: "a request wakes a hibernating follower without its leader, which the followers then depose",
     workload: "scenario/lease/requests-to-sleeping-followers",

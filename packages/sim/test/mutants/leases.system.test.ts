@@ -13,6 +13,8 @@ const finders: ReadonlyArray<readonly [mutant: string, scenario: string, says: s
   ["lease-outlives-suspension", "suspended-leader", "another peer was elected"],
   ["timestamps-after-suspension", "suspended-scheduler", "would issue timestamps"],
   ["clock-step-ends-lease-for-good", "clock-steps", "the leader has no lease"],
+  ["lease-ignores-timestamps", "both-clocks-stop", "an update is lost"],
+  ["short-pauses-forgotten", "short-pauses", "an update is lost"],
   ["follower-wakes-alone", "requests-to-sleeping-followers", "a follower answered"]
 ]
 

@@ -23,5 +23,6 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   "leases/three-voters": [1, 2],
   "leases/five-voters": [1, 2],
   "leases/regions": [1, 2],
-  "leases/schedulers": [1, 2]
+  "leases/schedulers": [1, 2],
+  "leases/transactions": [1]
 }

@@ -62,7 +62,7 @@ export class LeaseReads {
     let count = 0
     while (count < keys.length) {
       const stored = [keys[count]!.stored]
-      const leased = router.readNow(stored[0]!)
+      const leased = router.readNow(stored[0]!, ts)
       if (leased === undefined) break
       const { endKey, id, startKey } = leased.region
       const hasAll = startKey.length + endKey.length === 0
@@ -85,7 +85,7 @@ export class LeaseReads {
     const { commits, router, sliceEntries, txnMemory } = this.parts
     txnMemory.onRead(ts, this.isGiven)
     return ranges.every((range) => {
-      const leased = router.readNow(range.start)
+      const leased = router.readNow(range.start, ts)
       if (leased === undefined || compareEnds(range.end, leased.region.endKey) > 0) return false
       const { region, view } = leased
       if (commits.blocking(region.id, { ts, keys: [], ranges }) !== undefined) return false

@@ -14,6 +14,8 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
   readonly method: Command<Request, Response>["method"]
   readonly keysOf: (request: Request) => ReadonlyArray<Uint8Array>
   readonly startTsOf: (request: Request) => bigint
+  /** Returns `AtomicPlan.readTs`, if the request has a later timestamp than its start. */
+  readonly readTsOf?: (request: Request) => bigint | undefined
   /** Validates the parts of the request other than the keys from `keysOf`, which are always validated. */
   readonly refusalOf?: (request: Request, config: StorageConfig) => kvrpcpb.KeyError | undefined
   /** Returns the access rights that the request needs. The default is write access to the keys from `keysOf`. */
@@ -83,6 +85,7 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
     return {
       type: "atomic",
       keys: mvccKeys.map((key) => key.stored),
+      readTs: command.readTsOf?.(request) ?? command.startTsOf(request),
       isAllowedOnFullDisk: command.mutationsOf?.(request).some(hasValue) !== true,
       run: (view, bounds, ignoresPending = false) => {
         const txn = new MvccTxn(new MvccReader(view), command.startTsOf(request), [], bounds)

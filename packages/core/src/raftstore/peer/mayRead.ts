@@ -35,23 +35,26 @@ const verdicts: Readonly<Record<LifeState | "resizing", Readonly<Record<ReadKind
   destroyed:     { local: "refuse", lease: "refuse",    leaseIndex: "refuse",    index: "refuse" }
 }
 
-export const mayRead = (store: StoreState, peer: Peer, kind: ReadKind): ReadVerdict => {
+/** `ts` is the timestamp of a transactional request, which a lease must cover: see LeaseClock.ts. */
+export const mayRead = (store: StoreState, peer: Peer, kind: ReadKind, ts?: bigint): ReadVerdict => {
   const { state } = peer.life
   const isResizing = state === "running" && peer.rangeChanges.hasUnapplied(peer.appliedIndex, peer.raft.commit)
   const verdict = verdicts[isResizing ? "resizing" : state][kind]
   if (verdict !== "if leased") return verdict
-  return isLeased(store, peer, kind) ? "serve" : "wait"
+  return isLeased(store, peer, kind, ts) ? "serve" : "wait"
 }
 
-const isLeased = (store: StoreState, peer: Peer, kind: ReadKind): boolean => {
+const isLeased = (store: StoreState, peer: Peer, kind: ReadKind, ts: bigint | undefined): boolean => {
+  const { leaseClock } = store
   const { leaseMs } = store.config
-  // Queued reads arrived before this pass began, so the lease only has to be valid at that time.
-  if (kind === "leaseIndex") return peer.hasLease(store.leaseNowMs, leaseMs)
   // A follower can apply an entry before its leader does. A client that has read the new value on the follower must
   // not read the old value here.
-  if (peer.raft.readsElsewhere && peer.raft.commit > peer.appliedIndex) return false
-  const monotonicMs = store.readClockMs()
-  // No other peer can replace a region's only one, so an embedded store need not read the wall clock.
-  const isAlone = peer.region.peers.length === 1
-  return peer.hasLease(isAlone ? store.leaseClock.atLeast(monotonicMs) : store.leaseClock.read(monotonicMs), leaseMs)
+  if (kind === "lease" && peer.raft.readsElsewhere && peer.raft.commit > peer.appliedIndex) return false
+  // Queued reads arrived before this pass began, so the lease only has to be valid at that time.
+  const monotonicMs = kind === "lease" ? store.readClockMs() : store.nowMs
+  // No other peer can replace a region's only one, so an embedded store needs no other clock.
+  if (peer.region.peers.length === 1) return peer.hasLease(leaseClock.atLeast(monotonicMs), leaseMs)
+  const unseenMs = leaseMs === 0 ? 0 : leaseClock.unseenMs(ts, monotonicMs)
+  const nowMs = kind === "lease" ? leaseClock.read(monotonicMs) : leaseClock.atLeast(monotonicMs)
+  return peer.hasLease(nowMs + unseenMs, leaseMs)
 }

@@ -1,5 +1,5 @@
 /** The faults that threaten leases. Each hits one store, or one member of the scheduler group. */
-import { type Host, LateMessages } from "@reefkv/sim-world/internal"
+import { type Host, LateMessages, type World } from "@reefkv/sim-world/internal"
 import { stopped } from "../faults.ts"
 import type { Action, Stir } from "./Stir.ts"
 
@@ -34,6 +34,16 @@ const reserveClocks = ({ clocksBusyUntilMs, cluster: { world }, electionMs, proc
   if (world.nowMs < (clocksBusyUntilMs.get(machine) ?? 0)) return false
   clocksBusyUntilMs.set(machine, world.nowMs + (timeouts + clockGap) * electionMs)
   return true
+}
+
+/** Pauses a machine as a hypervisor can, so that both of its clocks stand still. Returns the function that resumes it. */
+export const freeze = (world: World, host: Host): (() => void) => {
+  const sinceMs = world.nowMs
+  const wake = host.suspend()
+  return () => {
+    host.wallSkewMs -= world.nowMs - sinceMs
+    wake()
+  }
 }
 
 export const leaseFaults = {
@@ -81,11 +91,18 @@ export const leaseFaults = {
     const { host } = process
     if (!reserveClocks(stir, suspensionMax)) return
     const stopsBoth = cluster.options.store.leaseMs === 0 && rng.chance(0.5)
-    const sinceMs = cluster.world.nowMs
-    const wake = host.suspend()
-    endAfter(0.2, suspensionMax, () => {
-      if (stopsBoth) host.wallSkewMs -= cluster.world.nowMs - sinceMs
+    endAfter(0.2, suspensionMax, stopsBoth ? freeze(cluster.world, host) : host.suspend())
+  },
+  /** Both clocks stop. Afterwards clients reach the machine earlier than its peers do. */
+  freeze: (stir) => {
+    const { cluster, endAfter, late, process } = stir
+    const { host } = process
+    if (!reserveClocks(stir, suspensionMax)) return
+    const wake = freeze(cluster.world, host)
+    const reconnect = late.stall((_, from, to) => from === host || to === host)
+    endAfter(0.2, 2 * suspensionMax, () => {
       wake()
+      cluster.world.after(stir.electionMs, undefined, () => reconnect(true))
     })
   },
   stepClock: (stir) => {

@@ -10,6 +10,7 @@ import { keyName } from "../KvClient.ts"
 import { drawCalmGroup, drawSmallOptions, type RunOptions } from "../options.ts"
 import { beginTrouble } from "../trouble.ts"
 import { rawClient, replicaReader } from "./clients.ts"
+import { Counters } from "./counters.ts"
 import { beginStirring, type Weights } from "./stirring.ts"
 
 interface Shape {
@@ -21,7 +22,7 @@ interface Shape {
 }
 
 const never = 2 ** 40
-/** The share of the runs without leases. Only these have pauses that stop both clocks. */
+/** The share of the runs without leases. Only these check raw reads after pauses that stop both clocks. */
 const withoutLeases = 0.1
 
 const draw = (seed: number, { faultEveryMs, members, stores, voters }: Shape): RunOptions => {
@@ -141,5 +142,29 @@ export const leaseWorkloads: ReadonlyArray<Workload> = [
     "the faults of leases/three-voters in the scheduler group, which must not issue timestamps twice",
     { stores: 1, voters: 1, members: [3, 3, 5], faultEveryMs: [150, 300, 600] },
     play(ofElections, "schedulers")
-  )
+  ),
+  {
+    name: "leases/transactions",
+    what: "increments that must not be lost while a hypervisor stops both clocks of stores",
+    options: (seed) => ({
+      ...draw(seed, { stores: 3, voters: 3, members: [0], faultEveryMs: [300, 600] }),
+      // A paused leader does keep its lease for reads without a timestamp.
+      checksLeases: false,
+      storeKinds: ["separate", "separate", "separate"],
+      apiVersion: "V1",
+      clients: 8,
+      thinkMs: 300
+    }),
+    play: (run) => {
+      run.start()
+      const counters = new Counters(run)
+      const stopStirring = beginStirring(run, { freeze: 30, stepClock: 1, transfer: 1, kill: 0.5 }, "stores")
+      const { stop } = beginTrouble(run, { acting: (i) => counters.client(`c${i}`) })
+      run.forMs(run.options.troubleMs)
+      stopStirring()
+      stop()
+      run.nemesis.calm()
+      run.until("all transactions end", () => (counters.running > 0 ? "some still run" : undefined))
+    }
+  }
 ]

@@ -17,6 +17,7 @@ import { failover } from "./group/failover.ts"
 import { clocks } from "./leases/clocks.ts"
 import { lifecycle } from "./leases/lifecycle.ts"
 import { promises } from "./leases/promises.ts"
+import { timestamps } from "./leases/timestamps.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
@@ -141,6 +142,7 @@ const files = [
   promises,
   lifecycle,
   clocks,
+  timestamps,
   slowDisks
 ]
 /**
