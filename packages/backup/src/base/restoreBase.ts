@@ -77,6 +77,9 @@ const kindsOf = (base: Base): ReadonlySet<DataKind> => {
   return new Set(base[0].manifest.files.flatMap(({ kind }) => (withKeys.has(kind) ? kind : [])))
 }
 
+/** True if the base has raw keys, or its log has changes of raw keys up to `rawTs`. */
+export const hasRawKeys = (base: Base, rawTs = 0n): boolean => rawTs > 0n || [...kindsOf(base)].some(isRaw)
+
 /**
  * Fails if the target's API version cannot store the kinds of keys in the backup. `ofLog` lists further kinds that the
  * change log of a continuous backup contains.

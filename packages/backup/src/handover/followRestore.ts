@@ -15,7 +15,7 @@ import type { Archive } from "@reefkv/archive/internal"
 import { Clock, Effect, Fiber, Schedule } from "effect"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { withFiles } from "../base/readBase.ts"
-import { checkTarget, firstKeyOf, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
+import { checkTarget, firstKeyOf, hasRawKeys, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { halfRestored } from "../endpoint/restoreMark.ts"
@@ -81,20 +81,21 @@ const begin = Effect.fnUntraced(function* (archive: Archive, target: BackupEndpo
   else if (earlier?.log !== last.log || earlier.asked !== undefined || earlier.isAutomatic) {
     return yield* halfRestored(target, { from: found.from })
   }
-  yield* checkedBase(source, target)
+  const base = yield* checkedBase(source, target)
   yield* target.raiseTimestamps(last.to)
   // Continue from an earlier journal only if the target still has keys, because a user may have emptied it. Unless that
   // journal is from a following restore, restore the raw keys again, because an ordinary restore may have written only
   // some of them.
   const hasKeys = earlier !== undefined && (yield* firstKeyOf(target)) !== undefined
-  return yield* openJournal(target, found, {
+  const first = {
     ...{ log: last.log, base: source.base.timestamp, target: source.target, files: [], otherKeys: 0 },
     ...(hasKeys && earlier),
     ...(!(hasKeys && earlier.follows) && { rawAt: 0n }),
     from: archive.name,
     isAutomatic: false,
     follows: true
-  })
+  }
+  return yield* openJournal(target, found, first, hasRawKeys(base, last.rawTs))
 })
 
 /**

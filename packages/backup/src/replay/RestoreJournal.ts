@@ -8,11 +8,15 @@
  * 1. The leader A of the schedulers restores a cluster, and is paused.
  * 2. The leader B finishes the restore, and clients write new values.
  * 3. A wakes up, and writes old values over them, or brings the journal back.
+ *
+ * A raw write has no condition, and A can be paused after its check. So a raw write names the fence, and the store checks
+ * it too (storage's fencingRestores.ts). Where stores cannot, only the operator can know that A has ended.
  */
 
 import { KvError } from "@reefkv/client"
 import { isUnimplemented, restoreLeaseMs } from "@reefkv/client/internal"
-import { Effect, Option, Random, Schema, Semaphore } from "effect"
+import { fenceSource, restoreFenceMs } from "@reefkv/wire/internal"
+import { Context, Effect, Option, Random, Schema, Semaphore } from "effect"
 import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
@@ -54,6 +58,8 @@ const Journal = Schema.Struct({
    * means a later moment each time.
    */
   asked: Schema.optionalKey(Schema.String),
+  /** True if the stores refuse the raw writes of this attempt once it is replaced. */
+  isFenced: Schema.optionalKey(Schema.Boolean),
   /** True if the restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,
   /**
@@ -88,9 +94,8 @@ const Journal = Schema.Struct({
 export type Journal = typeof Journal.Type
 
 const JournalText = Schema.fromJsonString(Journal)
-const decodeSource = Schema.decodeUnknownOption(
-  Schema.fromJsonString(Schema.Struct({ from: Schema.String, manual: Schema.optionalKey(Manual) }))
-)
+const Mark = Journal.mapFields(({ from, isFenced, manual }) => ({ from, isFenced, manual }))
+const decodeSource = Schema.decodeUnknownOption(Schema.fromJsonString(Mark))
 
 export const manualJournal = (from: string, manual: typeof Manual.Type): Journal => ({
   from,
@@ -109,6 +114,7 @@ export interface FoundJournal {
   /** The journal of that restore. Undefined if there is no such restore, or if this release cannot read its record. */
   readonly journal: Journal | undefined
   readonly fence: string
+  readonly isFenced?: boolean | undefined
 }
 
 /**
@@ -126,7 +132,8 @@ export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEn
   const found: FoundJournal = {
     from: text && (mark?.from ?? "an unknown backup"),
     journal: journal ?? (mark?.manual && manualJournal(mark.from, mark.manual)),
-    fence: textOf(fenceName) ?? ""
+    fence: textOf(fenceName) ?? "",
+    isFenced: mark?.isFenced
   }
   return found
 })
@@ -152,14 +159,35 @@ export interface OpenJournal {
   readonly change: (changed: (journal: Journal) => Journal) => Effect.Effect<void, KvError>
   /** Fails if another attempt has taken the restore over. */
   readonly checkFence: Effect.Effect<void, KvError>
+  /** The `request_source` for raw writes, if the stores check it. */
+  readonly source?: string | undefined
   /** True once `checkFence` has found that another attempt has taken the restore over. */
   readonly isTakenOver: () => boolean
   readonly remove: Effect.Effect<void, KvError>
 }
 
-/** Sets the fence together with `changes`. Fails if another attempt has set the fence since `findJournal`. */
-const takeFence = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, changes: RecordChanges) {
-  const { noun, records } = endpoint
+/** True if the operator has confirmed that the process of the target's unfinished restore has ended. */
+export const PreviousEnded = Context.Reference<boolean>("@reefkv/backup/PreviousEnded", { defaultValue: () => false })
+
+/**
+ * Sets the fence together with the changes. Fails if another attempt has set the fence since `findJournal`. With
+ * `hasRawKeys`, no raw write of an earlier attempt is proposed after this call.
+ */
+const takeFence = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  found: FoundJournal,
+  hasRawKeys: boolean,
+  changesOf: (isFenced: boolean) => RecordChanges
+) {
+  const { checksFence, noun, records } = endpoint
+  const mayBeOverwritten = hasRawKeys && found.from !== undefined && checksFence !== undefined
+  const isFenced = checksFence !== undefined && (yield* checksFence)
+  if (mayBeOverwritten && !(found.isFenced && isFenced) && !(yield* PreviousEnded)) {
+    return yield* new BackupError({
+      message: `the ${noun} has an unfinished restore from ${found.from}. If its process is only paused, it can overwrite raw keys later, which TiKV and ReefKV 0.13 cannot prevent. End that process, and run this again with --previous-ended, or in a program with previousEnded: true`
+    })
+  }
+  const changes = changesOf(isFenced)
   const { fenceName } = namesOf(endpoint)
   const fence = { name: fenceName, text: `${yield* Random.nextInt}/${yield* Random.nextInt}` }
   let isTakenOver = false
@@ -173,17 +201,19 @@ const takeFence = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: 
   })
   const update = (more: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...more }), checkFence)
   yield* update({ ...changes, put: [fence, ...(changes.put ?? [])], onlyIf: { name: fenceName, text: found.fence } })
+  if (mayBeOverwritten && found.isFenced) yield* Effect.sleep(restoreFenceMs * leaseMargin)
   // Change the fence too, so that a delayed request of this attempt cannot recreate the journal.
   const end = (remove: ReadonlyArray<string>) =>
     Effect.andThen(
       records.update({ onlyIf: fence, remove, put: [{ ...fence, text: `${fence.text} done` }] }),
       Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
     )
-  return { checkFence, isTakenOver: () => isTakenOver, update, end }
+  const source = isFenced ? fenceSource(fenceName, fence.text) : undefined
+  return { checkFence, isFenced, isTakenOver: () => isTakenOver, source, update, end }
 })
 
 /** The margin is for requests that are on their way, and for clocks that run at different rates. */
-const leasesEndMs = restoreLeaseMs * 1.1
+const leaseMargin = 1.1
 
 /**
  * Begins a restore, or takes over the unfinished restore in `found`. Fails if another attempt has set the fence since
@@ -193,24 +223,25 @@ export const openJournal = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   found: FoundJournal,
   given: Journal,
+  hasRawKeys: boolean,
   isResumed = found.from !== undefined
 ): Effect.fn.Return<OpenJournal, BackupError | KvError> {
   const first: Journal = { ...given, loadedAt: endpoint.loader?.commitTs }
   const { followsName, journalName } = namesOf(endpoint)
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   const follows = first.follows ? [{ name: followsName, text: "true" }] : []
-  const { checkFence, end, isTakenOver, update } = yield* takeFence(endpoint, found, {
-    put: [recordOf(first), ...follows],
+  const { end, isFenced, update, ...fence } = yield* takeFence(endpoint, found, hasRawKeys, (isFenced) => ({
+    put: [recordOf({ ...first, isFenced }), ...follows],
     remove: found.journal?.follows && !first.follows ? [followsName] : []
-  })
+  }))
   const remove = end([journalName, ...follows.map(({ name }) => name)])
   const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
   if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {
     // Wait until all programs know of the mark. One of them may write until then, and its write must not be replaced.
-    yield* Effect.sleep(leasesEndMs)
+    yield* Effect.sleep(restoreLeaseMs * leaseMargin)
     if (!isResumed) yield* Effect.tapErrorTag(refuseUnlessEmpty(endpoint), "BackupError", () => remove)
   }
-  let current = first
+  let current: Journal = { ...first, isFenced }
   const mutex = Semaphore.makeUnsafe(1)
   return {
     current: () => current,
@@ -221,8 +252,7 @@ export const openJournal = Effect.fnUntraced(function* (
           return update({ put: [recordOf(current)] })
         })
       ),
-    checkFence,
-    isTakenOver,
+    ...fence,
     remove
   }
 })
@@ -230,10 +260,10 @@ export const openJournal = Effect.fnUntraced(function* (
 /** Takes over an unfinished restore to give it up. The mark stays, but without any progress that a restore could resume. */
 export const openAbandoned = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, from: string) {
   const { followsName, journalName } = namesOf(endpoint)
-  const { checkFence, end } = yield* takeFence(endpoint, found, {
-    put: [{ name: journalName, text: JSON.stringify({ from }) }]
-  })
-  return { checkFence, remove: end([journalName, followsName]) }
+  const { checkFence, end, source } = yield* takeFence(endpoint, found, true, (isFenced) => ({
+    put: [{ name: journalName, text: JSON.stringify({ from, isFenced }) }]
+  }))
+  return { checkFence, source, remove: end([journalName, followsName]) }
 })
 
 /**

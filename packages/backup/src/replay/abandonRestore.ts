@@ -37,7 +37,7 @@ export const abandonRestore = Effect.fnUntraced(function* (target: BackupEndpoin
     for (let hasFound = true; hasFound;) {
       hasFound = false
       const deletions = changes(kind.pages(everything, yield* data.timestamp), Effect.undefined)
-      yield* writeAll(withFence(kind, journal.checkFence), deletions, () => {
+      yield* writeAll(withFence(kind, journal), deletions, () => {
         hasFound = true
       })
     }

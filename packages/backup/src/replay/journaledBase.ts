@@ -11,10 +11,15 @@ import { type Journal, type OpenJournal, withPosition } from "./RestoreJournal.t
 
 export const withFence = <K extends DataKind>(
   kind: KindData<K>,
-  checkFence: OpenJournal["checkFence"]
+  { checkFence, source }: Pick<OpenJournal, "checkFence" | "source">
 ): KindData<K> => ({
   ...kind,
-  write: (items) => kind.writeIf?.(items, checkFence) ?? Effect.andThen(checkFence, kind.write(items))
+  write: (items) =>
+    kind.writeIf?.(items, checkFence) ??
+    // Check again after a refusal by a store, so that the restore learns that it was taken over.
+    Effect.tapError(Effect.andThen(checkFence, kind.write(items, undefined, source)), (error) =>
+      error.reason === "refused" ? checkFence : Effect.void
+    )
 })
 
 /**
@@ -24,9 +29,9 @@ export const withFence = <K extends DataKind>(
 export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEndpoint => {
   const { data, loader } = endpoint
   if (loader !== undefined) return endpoint
-  const checkFence = sharedCheck(journal.checkFence)
-  const kindsFor: typeof data.kindsFor = (kinds) => data.kindsFor(kinds).map((kind) => withFence(kind, checkFence))
-  return { ...endpoint, data: { ...data, kindsFor } }
+  const fence = { ...journal, checkFence: sharedCheck(journal.checkFence) }
+  const kindsFor: typeof data.kindsFor = (kinds) => data.kindsFor(kinds).map((kind) => withFence(kind, fence))
+  return { ...endpoint, data: { ...data, kindsFor, families: data.families.map((kind) => withFence(kind, fence)) } }
 }
 
 /**

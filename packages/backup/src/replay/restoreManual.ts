@@ -11,7 +11,7 @@ import { makeToolClient } from "@reefkv/embedded/internal"
 import { hasDatabase, openStage } from "@reefkv/embedded/internal/staging"
 import { Effect } from "effect"
 import { type Base, checkBase } from "../base/readBase.ts"
-import { checkTarget, firstKeyOf, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"
+import { checkTarget, firstKeyOf, hasRawKeys, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { isFolder } from "../common/location.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
@@ -71,11 +71,17 @@ const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<
  * Opens the journal, or returns undefined if the target cannot keep records. That includes a directory whose owning
  * process runs an earlier release, which lists no records and refuses to write them.
  */
-const openIfKept = (target: BackupEndpoint, found: FoundJournal | undefined, first: Journal, hasKeys: boolean) =>
+const openIfKept = (
+  target: BackupEndpoint,
+  found: FoundJournal | undefined,
+  first: Journal,
+  hasKeys: boolean,
+  base: Base
+) =>
   found === undefined
     ? Effect.undefined
     : Effect.catchIf(
-        openJournal(target, found, first, hasKeys || found.from !== undefined),
+        openJournal(target, found, first, hasRawKeys(base), hasKeys || found.from !== undefined),
         ({ reason }) => reason === "refused" && target.noun === "database" && target.loader === undefined,
         (error) =>
           Effect.flatMap(findJournalIfKept(target), (now) =>
@@ -112,7 +118,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   // replaced, or the next attempt would trust it.
   const usesFile = options.progressDir !== undefined || (path !== undefined && existsSync(path))
   const named = usesFile ? yield* openFile : undefined
-  const kept = yield* openIfKept(target, found, first, hasKeys)
+  const kept = yield* openIfKept(target, found, first, hasKeys, base)
   const file = named ?? (kept === undefined ? yield* openFile : undefined)
   if (file === undefined && kept === undefined) {
     return yield* new BackupError({

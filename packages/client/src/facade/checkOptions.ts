@@ -31,7 +31,7 @@ const errorIn = (where: string, problem: string): KvError => invalidArgument(ter
  * "false" from an environment variable would count as true.
  */
 const types: ReadonlyMap<string, string> = new Map([
-  ...["atomic", "fromReplicas", "keysOnly", "reverse"].map((name) => [name, "boolean"] as const),
+  ...["atomic", "fromReplicas", "keysOnly", "previousEnded", "reverse"].map((name) => [name, "boolean"] as const),
   ...["onCertificateWarning", "onClockWarning", "onDamage", "onEvent", "onStoreWarning", "onWatchWarning"].map(
     (name) => [name, "function"] as const
   )

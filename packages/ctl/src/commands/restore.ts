@@ -61,6 +61,10 @@ export const restore = Command.make(
       "abandon",
       "Give an unfinished restore up, and delete all keys of its target. It takes no folder, and refuses a target that is not half restored"
     ),
+    previousEnded: switchFlag(
+      "previous-ended",
+      "Confirm that the process of the unfinished restore has ended, and is not just paused. Needed for raw keys on TiKV or ReefKV 0.13"
+    ),
     jobs,
     ...archiveFlags
   },
@@ -142,6 +146,8 @@ export const restore = Command.make(
       }
       yield* print(result, () => describeRestored(restored).split("\n").map(terminalLine).join("\n"))
     },
+    (run, { previousEnded }) =>
+      Effect.flatMap(backups, ({ PreviousEnded }) => Effect.provideService(run, PreviousEnded, previousEnded)),
     Effect.scoped,
     warningOfSilence,
     withCtlErrors

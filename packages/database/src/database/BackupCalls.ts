@@ -74,6 +74,8 @@ export interface RestoreOptions extends CallOptions {
    * cannot store the progress itself. In that case the default is the backup's folder.
    */
   readonly progressDir?: string
+  /** Confirms that the process of an unfinished restore has ended. Needed for raw keys on TiKV or ReefKV 0.13. */
+  readonly previousEnded?: boolean | undefined
 }
 
 export interface Restored extends Copied {

@@ -25,6 +25,8 @@ export interface WriteHow {
   /** True if the write must be atomic with respect to compare-and-swaps of its keys. */
   readonly forCas: boolean
   readonly whyRefused?: CommandKind["whyRefused"]
+  /** The `request_source` of a batch, with which a restore names its fence. */
+  readonly source?: string | undefined
 }
 
 /**
@@ -152,11 +154,11 @@ export const batchPutCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<PairItem>,
   ttl: number,
-  { cf, forCas, whyRefused }: WriteHow
+  { cf, forCas, source, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchPutResponse, PairItem> =>
   forItems("rawBatchPut", items, { write: true, resend: false, whyRefused }, ({ context }, taken) =>
     kvrpcpb.RawBatchPutRequest.create({
-      context,
+      context: source === undefined ? context : { ...context, requestSource: source },
       pairs: taken.map(({ key, value }) => kvrpcpb.KvPair.create({ key: codec.encodeKey(key), value })),
       cf,
       forCas,
@@ -167,10 +169,10 @@ export const batchPutCommand = (
 export const batchDeleteCommand = (
   codec: KeyCodec,
   items: ReadonlyArray<KeyItem>,
-  { cf, forCas, whyRefused }: WriteHow
+  { cf, forCas, source, whyRefused }: WriteHow
 ): BatchCommand<kvrpcpb.RawBatchDeleteResponse, KeyItem> =>
   forItems("rawBatchDelete", items, { write: true, resend: false, whyRefused }, ({ context }, taken) => ({
-    context,
+    context: source === undefined ? context : { ...context, requestSource: source },
     keys: encodeKeys(codec, taken),
     cf,
     forCas

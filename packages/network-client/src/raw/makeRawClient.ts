@@ -59,7 +59,8 @@ export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]):
     cf === "lock" || cf === "write"
       ? (storeId) => (storeHas(routing, storeId, "rawFamilyWrites") ? undefined : noFamilyWrites(cf))
       : whyNoWrites
-  const how = (options: WriteOptions | undefined): WriteHow => ({
+  const how = (options: (WriteOptions & Pick<WriteHow, "source">) | undefined): WriteHow => ({
+    source: options?.source,
     whyRefused: writeGuard(cfOf(options)),
     cf: cfOf(options),
     forCas: options?.atomic ?? false

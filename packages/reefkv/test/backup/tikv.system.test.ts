@@ -271,8 +271,12 @@ test("a TiKV with V2 follows an archive with raw keys, and refuses programs unti
   ]) {
     expect(await runAt(tikv.address, ...write)).toContain("is half restored")
   }
-  expect(await textAt(tikv.address, "restore", to)).toContain("all keys restored")
-  expect((await follower.ended)._tag).toBe("Success")
+  // TiKV cannot refuse a late raw write of the follower.
+  for (const args of [[to], [to, "--follow"], ["--abandon"]]) {
+    expect(await textAt(tikv.address, "restore", ...args)).toContain("run this again with --previous-ended")
+  }
+  await follower.stop()
+  expect(await textAt(tikv.address, "restore", to, "--previous-ended")).toContain("all keys restored")
   // As the other side, a cluster is not asked on its status ports.
   expect(await textAt(usualAddress, "--data", path, "compare", tikv.address)).toEndWith("all equal")
   await using db = await connect(tikv.address, options)

@@ -2,8 +2,9 @@
 import { expect, test } from "bun:test"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { connectEndpoint, restore } from "@reefkv/backup/internal"
 import { makeWorkplace } from "@reefkv/process/testing"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
 import { startClusterIn } from "../../../ctl/test/support/cluster.ts"
 import { collection, connect, type Database, open, unchecked } from "../../src/index.ts"
@@ -56,6 +57,42 @@ test("a half-restored keyspace refuses programs and ctl until it is given up, an
   expect([await early.in(users).count(), await late.raw.get("raw")]).toEqual([0, undefined])
   await late.restore(folder)
   expect([await early.in(users).get(1), await other.in(users).get(1)]).toEqual(["ada", "other"])
+}, 120_000)
+
+test("a store refuses the raw batch of a replaced restore, and a restore of 0.13 needs a confirmation", async () => {
+  await using workplace = makeWorkplace()
+  const folder = await makeBackup(join(workplace.directory, "backup"))
+  const scope = Scope.makeUnsafe()
+  await using _cluster = { [Symbol.asyncDispose]: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
+  const { address } = await startClusterIn(scope, { apiVersion: "V2", status: { host: "127.0.0.1", port: 0 } })
+  const endpoint = await Effect.runPromise(Scope.provide(connectEndpoint({ endpoints: [address] }), scope))
+  // Hold the first restore's raw batch back after the restore has checked its fence.
+  const [isHeld, mayArrive] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+  const holding = (kind) => ({
+    ...kind,
+    write: (...args) => Effect.andThen(Effect.andThen(isHeld.open, mayArrive.await), kind.write(...args))
+  })
+  const data = { ...endpoint.data, kindsFor: (kinds) => endpoint.data.kindsFor(kinds).map(holding) }
+  const options = { folder, jobs: 1, progressOf: () => ({ show() {}, end() {} }) }
+  const first = Effect.runFork(Effect.flip(Effect.scoped(restore(Effect.succeed({ ...endpoint, data }), options))))
+  await Effect.runPromise(isHeld.await)
+
+  await using db = await connect(address, { apiVersion: "V2" })
+  const journal = await Effect.runPromise(endpoint.records.get("restore"))
+  const { isFenced: _, ...ofPreviousRelease } = JSON.parse(journal)
+  await Effect.runPromise(endpoint.records.set("restore", JSON.stringify(ofPreviousRelease)))
+  await expect(db.restore(folder)).rejects.toThrow("previousEnded: true")
+  await expect(db.restore(folder, { previousEnded: "false" })).rejects.toThrow("must be a boolean")
+  // The confirmed restore is interrupted too, and the third one needs no confirmation.
+  const onProgress = ({ step }) => {
+    if (step === "base") throw new Error("interrupted")
+  }
+  await expect(db.restore(folder, { onProgress, previousEnded: true })).rejects.toThrow("interrupted")
+  await db.restore(folder)
+  await db.raw.put("raw", "acknowledged")
+  mayArrive.openUnsafe()
+  expect((await Effect.runPromise(Fiber.join(first))).message).toContain("has taken over")
+  expect(await db.raw.getString("raw")).toBe("acknowledged")
 }, 120_000)
 
 test("ctl gives up the restore of an open directory, and of a new one", async () => {

@@ -83,6 +83,13 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.GetGCSafePoint, (header) => ({ header })),
       ({ safePoint }) => safePoint
     ),
+    backupRecord: (name) =>
+      Effect.map(
+        call(methods.UpdateBackupState, (header) =>
+          pdpb.UpdateBackupStateRequest.create({ header, listPrefixes: [name] })
+        ),
+        ({ records }) => records.find((record) => record.name === name)?.text
+      ),
     // PutStore may be slow: the scheduler may hold the response until another store counts as disconnected.
     putStore: (store) => Effect.asVoid(call(methods.PutStore, (header) => ({ header, store }), { mayWait: true })),
     reportResolved: (storeId, minResolvedTs, gc) =>
