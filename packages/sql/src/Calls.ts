@@ -14,8 +14,10 @@ export const waitingCallsMax = 4_096
 export interface Call {
   /** Aborted when the call ends, with its error if it has failed. */
   readonly signal: AbortSignal
-  /** Completes the message "timed out while …". */
-  activity: string
+  /** Completes the message "timed out while …". A function describes progress at the moment of the timeout. */
+  activity: string | (() => string)
+  /** Set once the call has waited for builds: how long that took, and the tables with their numbers of rows. */
+  builds?: { readonly ms: number; readonly tables: string } | undefined
 }
 
 export const checkTimeout = (where: string, ms: unknown, name = "timeoutMs"): void => {
@@ -25,6 +27,13 @@ export const checkTimeout = (where: string, ms: unknown, name = "timeoutMs"): vo
 
 const abortedError = ({ reason }: AbortSignal): Error =>
   Object.assign(errorIn("sql", "the call was aborted by its signal", "closed"), { cause: reason })
+
+const causeOf = ({ activity, builds }: Call): string => {
+  const doing = typeof activity === "string" ? activity : activity()
+  if (builds === undefined) return ` while ${doing}`
+  const built = `the copy of ${builds.tables} was being built. That build is complete, and sql.ready() can run it in advance`
+  return `. For ${Math.round(builds.ms)} ms of that time, ${built}. The rest passed while ${doing}`
+}
 
 export class Calls {
   private readonly clock: Clock
@@ -47,8 +56,7 @@ export class Calls {
     }
     const onAbort = (): void => signal && fail(abortedError(signal))
     const onTimeout = (): void => {
-      if (!call.signal.aborted)
-        fail(errorIn("sql", `timed out after ${timeoutMs} ms while ${call.activity}`, "deadline"))
+      if (!call.signal.aborted) fail(errorIn("sql", `timed out after ${timeoutMs} ms${causeOf(call)}`, "deadline"))
     }
     this.waiting.add(fail)
     signal?.addEventListener("abort", onAbort)

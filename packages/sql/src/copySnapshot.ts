@@ -44,7 +44,7 @@ export const copySnapshot = async (
   const { clock } = host.background
   const calls = new Calls(clock)
   const layouts = all.map(({ layout }) => layout)
-  const binder = new Binder(layouts, (event) => host.onEvent(event))
+  const binder = new Binder(layouts)
   const thread = new SqlThread({ layouts, followsChanges: false, path }, { clock, onBlocked: calls.failAll })
 
   const build = async (): Promise<bigint> => {

@@ -4,16 +4,16 @@ import { kindOf } from "@reefkv/format"
 import { cellOf } from "./cells.ts"
 import type { Cell } from "./protocol.ts"
 
-const hasKind = (value: unknown, kind: string): boolean =>
+export const hasKind = (value: unknown, kind: string): boolean =>
   typeof value === "object" && value !== null && kindOf(value) === kind
 
 export const isList = (value: unknown): value is Iterable<unknown> => Array.isArray(value) || hasKind(value, "Set")
 
-export const isInvalidDate = (value: unknown): boolean => hasKind(value, "Date") && Number.isNaN(Number(value))
-
 const checkParameter = (name: string, value: unknown): void => {
   if (value === undefined) throw errorIn("sql", `${name} is undefined. Pass null for NULL`)
   if (value instanceof Promise) throw errorIn("sql", `${name} is a promise. Await it first; queries cannot be nested`)
+  if (hasKind(value, "Date") && Number.isNaN(Number(value)))
+    throw errorIn("sql", `${name} is an invalid Date. Check the date first, or pass null for NULL`)
   if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
 }
 
@@ -27,6 +27,7 @@ export const elementOf = (value: unknown): Cell => {
   // number such as 2^60, which SQLite reads as another integer.
   if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
     return value.toExponential().replace("Infinity", "9e999")
+  if (Number.isNaN(value)) return "null"
   return typeof value === "bigint" && cellOf(value) === value ? value : (cellOf(value, "json") ?? "null")
 }
 

@@ -4,8 +4,9 @@
  */
 import { errorIn } from "@reefkv/database/internal"
 import type { Cell } from "./protocol.ts"
+import { parametersOf, type Value } from "./text/operands.ts"
 import type { StatementText } from "./text/StatementText.ts"
-import { isSyntax, type Token, type Tokens } from "./text/tokens.ts"
+import { isSyntax, type Tokens } from "./text/tokens.ts"
 
 const unquotingFunctions = /^(?:json\w*|[lr]?trim|replace|substr(?:ing)?)$/
 const dateFunctions = /^(?:date|time|datetime|julianday|unixepoch|strftime|timediff)$/
@@ -18,25 +19,18 @@ const argumentsOf = ({ levels }: StatementText, functions: RegExp): Tokens =>
     level.flatMap(({ inner }, at) => (inner && functions.test(level[at - 1]?.text ?? "") ? inner : []))
   )
 
-const isPlainValue = (text: StatementText, operand: Tokens): boolean =>
-  isSyntax(operand.at(-2), "->>") ||
-  (operand.length === 2 && dateFunctions.test(operand[0]!.text)) ||
-  (text.columnOf(operand)?.type ?? "json") !== "json"
+const isPlainValue = ({ type }: Value): boolean => type !== undefined && type !== "json"
 
 /** True if any expression of the statement may have JSON as its value. */
-const readsJson = (text: StatementText): boolean =>
-  text.levels.flat().some((token, at, all) => {
+const readsJson = (text: StatementText): boolean => {
+  const jsonColumns = text.jsonColumns()
+  return text.levels.flat().some((token, at, all) => {
     if (token.kind !== "name") return isSyntax(token, "->")
-    if (token.text.startsWith("json")) return true
-    return !isSyntax(all[at + 1], "->>") && text.columnsNamed(token.text).some(({ type }) => type === "json")
+    return token.text.startsWith("json") || (!isSyntax(all[at + 1], "->>") && jsonColumns.has(token.text))
   })
+}
 
-const parametersIn = (tokens: ReadonlyArray<Token>): ReadonlySet<number> =>
-  new Set(
-    tokens.flatMap(({ count = 1, parameter }) =>
-      parameter === undefined ? [] : Array.from({ length: count }, (_, i) => parameter + i)
-    )
-  )
+const parametersIn = (tokens: Tokens): ReadonlySet<number> => new Set(tokens.flatMap(parametersOf))
 
 /**
  * Throws if a quoted parameter is used where a plain value is expected. `quoted` holds the indexes of the parameters
@@ -47,12 +41,11 @@ export const checkQuoted = (text: StatementText, quoted: ReadonlyArray<number>):
     ...argumentsOf(text, unquotingFunctions),
     ...text.levels.flatMap((level) => level.filter((_, at) => isSyntax(level[at + 1], "->", "->>")))
   ])
-  const plain = parametersIn([
-    ...argumentsOf(text, dateFunctions),
-    ...text.comparisons.flatMap(({ left, right }) => (right.length === 1 && isPlainValue(text, left) ? right : []))
-  ])
+  const ofDates = parametersIn(argumentsOf(text, dateFunctions))
+  const isPlain = (index: number): boolean =>
+    ofDates.has(index) || isPlainValue(text.plan.compared.get(index)?.other ?? {})
   const hasJson = readsJson(text)
-  const wrong = quoted.find((index) => !unquoted.has(index) && (plain.has(index) || !hasJson))
+  const wrong = quoted.find((index) => !unquoted.has(index) && (isPlain(index) || !hasJson))
   if (wrong === undefined) return
   throw errorIn(
     "sql",

@@ -48,7 +48,8 @@ beforeAll(async () => {
   for (const one of [words, trigrams])
     await db.in(one).putMany(["Brass lamp", "我喜欢喝绿茶", "zebra"].map((t, n) => [n, { n, t }]))
   sql = openSql(db, [
-    { collection: things, index: ["n", "t", "tags"] },
+    { collection: things, index: ["n", "t", "tags", "at"] },
+    counts,
     { collection: words, search: ["t"] },
     { collection: trigrams, search: ["t"], tokenize: "trigram" }
   ])
@@ -64,22 +65,22 @@ test.each([
   ["t != 'in (?)' and n > # and (n in (#)) and t in (#)", [0, ["1", "2"], [1]], [1]],
   ["n in (#, #)", [1, 2], [1, 2]],
   ["n + 1 in (#)", [[3]], [2]],
-  ["t in (#)", [[]], [2]],
+  ["t in (#)", [[]], []],
   ["n in (#)", [[]], []],
-  ["n not in (#)", [[]], [1, 2]],
-  ["n + 0 not in (#)", [[]], [1, 2]],
-  ["t not in (#)", [[]], [1]],
+  ["n not in (#)", [[]], [1, 2, 3, 4, 5]],
+  ["n + 0 not in (#)", [[]], [1, 2, 3, 4, 5]],
+  ["t not in (#)", [[]], [1, 2, 3, 4, 5]],
   ["n not in (#)", [[1, null]], []],
   ["at in (#)", [[day, new Date(2), null]], [1, 2]],
   ["n in (#)", [Array.from({ length: 40_000 }, (_, i) => i + 2)], [2]],
-  ["tags in (#)", [[]], [2]],
-  ["tags -> '$' in (#)", [["a"]], [3]],
-  ["tags not in (#)", [[1, null]], [2, 3]],
+  ["tags in (#)", [[]], []],
+  ["tags -> '$' in (#)", [[["a"]]], [3]],
+  ["tags not in (#)", [[[1, null]]], [2, 3]],
   ["tags in (#)", [[["a"], []]], [2, 3]],
   ["tags in (#, #)", [["a"], []], [2, 3]],
-  ["answer in (#)", [[9]], [1, 5]],
+  ["answer in (#)", [[9]], [1]],
   ["answer ->> '$' between # and 200", [10], [2, 3]],
-  ["answer = '9' or answer ->> 0 = 9", [], [1, 5]],
+  ["answer = 9 or answer ->> 0 = 9", [], [1, 5]],
   ["answer = #", [day], [4]],
   ["# is null or answer in (#)", [day, day], [4]],
   ["at = # ->> '$' and at = json_extract(#, '$')", [day, day], [1]]
@@ -102,25 +103,19 @@ test("lists and joins with JSON use indexes, and a result column keeps its name"
   expect(await sql`select 1 in (${[1]})`).toEqual([{ "1 in (?)": 1 }])
 })
 
-test("a batch compares a list as one value, and warns if the column cannot hold it", async () => {
-  const statements = ["answer", "n"].map((name) => ({
-    sql: `select _key from things where ${name} in (?)`,
-    params: [[9]]
-  }))
-  expect((await sql.batch(statements)).results.map(({ rows }) => rows)).toEqual([[[5]], []])
-  expect(events.splice(0)).toMatchObject([{ type: "sql-type-mismatch", collection: "things", column: "n" }])
+test("a batch compares a list as one value, and refuses it if the column cannot hold it", async () => {
+  const select = (name) => sql.batch([{ sql: `select _key from things where ${name} in (?)`, params: [[9]] }])
+  expect((await select("answer")).results[0].rows).toEqual([[5]])
+  expect(await failureOf(select("n"))).toMatch(/^invalid-argument.*parameter 1 is a list.*json_each/)
 })
 
-test("a JSON column returns JSON text, and joins with a string as text", async () => {
-  expect(await run("select answer from things where _key between 50 and 99")).toEqual(numbers.map(String))
+test("a JSON column returns numbers exactly, and joins with a string as text", async () => {
+  expect(await run("select answer from things where _key between 50 and 99")).toEqual(numbers)
   expect(await run("select _key from things where answer = cast('009' as text)")).toEqual([])
-  const plan = await run("explain query plan select * from things a left join things b on b.t = a.answer")
-  expect(plan[1]).toContain("things_by_t ")
 })
 
-test("the maximum of JSON numbers has a warning, whose advice works", async () => {
-  await run("select max(answer) from things")
-  expect(events.splice(0)).toMatchObject([{ column: "answer", message: expect.stringContaining("answer ->> '$'") }])
+test("the maximum of a union with strings is refused, and the advice works", async () => {
+  expect(await failureOf(run("select max(answer) from things"))).toContain("answer ->> '$'")
   expect(await run("select max(answer ->> '$') from things where _key < 4")).toEqual([100])
   await using untyped = openSql(db, [{ collection: things, columns: { answer: "any" } }])
   expect(await untyped`select max(answer) as top from things where _key < 4`).toEqual([{ top: 100 }])
@@ -140,60 +135,86 @@ test.each([
   )
 })
 
-const warningsOf = (text, ...params) => {
-  const sent = []
-  const binder = new Binder(
-    [things, counts].map((one) => layoutOf(one).layout),
-    (event) => sent.push(event.type)
-  )
-  binder.bind(Array(2).fill({ sql: `select * from ${text}`, params }), "template")
-  return sent
-}
-
-test("ordering by an alias of the converted number has no warning", async () => {
+test("ordering by an alias of the converted number is not refused", async () => {
   await using fresh = openSql(db, [things])
   const rows = await fresh`select answer ->> '$' as answer from things where _key < 4 order by answer`
   expect([rows.map((row) => row.answer), events]).toEqual([[9, 10, 100], []])
 })
 
-test("an invalid Date is NULL, with one warning", async () => {
-  expect(await run("select #", new Date(Number.NaN))).toEqual([null])
-  expect(events.splice(0)).toMatchObject([{ type: "sql-invalid-date" }])
-  expect(warningsOf("things where at in (?)", [new Date(Number.NaN)])).toEqual(["sql-invalid-date"])
+test.each([
+  ["things where at > #", [new Date(Number.NaN)], "parameter 1 is an invalid Date"],
+  ["things where at in (#)", [[new Date(Number.NaN)]], "an element of parameter 1 is an invalid Date"],
+  ["things where at > 20270101;", [], "the number 20270101"],
+  ["things where at in (1, 10000)", [], "the number 10000"],
+  ["things where at > strftime('%s', 'now')", [], "whose unit is unknown"],
+  ["things where at > unixepoch() - 60", [], "unixepoch(at) > unixepoch("],
+  ["things where julianday('now') < at", [], "whose unit is unknown"],
+  ["things a join counts b where a.at < #", [1e12], "the number 1000000000000"],
+  ["things where at > #", ["03/01/2027"], "'03/01/2027', which is no ISO timestamp"],
+  ["things where at > #", ["Mon, 01 Mar 2027 09:00:00 GMT"], "no ISO timestamp"],
+  ["things where at > #", ["2027-13-01T00:00+01:00"], "no ISO timestamp"],
+  ["things where at > 'now'", [], "datetime('now')"],
+  ["things where at - # > 5", [new Date(0)], "only its year"],
+  ["things where cast(at as date) = '2027-03-01'", [], "date(at)"],
+  ["things group by n having avg(at)", [], "only its year"],
+  ["things where n <> #", [[1, 2]], "parameter 1 is a list"],
+  ["things where # = t", [new Set(["a"])], "parameter 1 is a list"],
+  ["things where n not in (#, #)", [1, [2]], "parameter 2 is a list"],
+  ["things where lower(t) != #", [["a"]], "parameter 1 is a list"],
+  ["(select _key as id from things) where id is not #", [[1]], "parameter 1 is a list"],
+  ["things where answer = 'yes'", [], "answer ->> '$'"],
+  ["things where answer <> #", ["9"], "answer ->> '$'"],
+  ["things where answer = t", [], "answer ->> '$'"],
+  ["things where answer > #", ['"a"'], "do not sort like text"],
+  ["things a order by n, a.answer desc limit 1", [], "do not sort like text"],
+  ["(select answer as a from things) order by 1 nulls last", [], "do not sort like text"],
+  ["things where rank() over (order by answer)", [], "do not sort like text"]
+])("select * from %s is refused", async (text, params, cause) => {
+  const failure = await failureOf(run(`select * from ${text}`, ...params))
+  expect(failure).toStartWith("invalid-argument")
+  expect(failure).toContain(cause)
 })
 
 test.each([
-  "things where at > datetime('now', '-1 hour')",
-  `"things" where (CURRENT_TIMESTAMP) >= "things"."at" order by 1`,
-  "things where at not between '2027' and datetime('2027-02-01')",
-  "things where at >= datetime('now', 'start of day', '+9 hours')",
-  "things where at > 20270101;",
-  "things where at > 10000",
-  "things where at > strftime('%s', 'now')",
-  "things where 50 < answer",
-  "things where answer between 1 and ?",
-  "things a order by n, a.answer desc limit 1",
-  "things order by answer nulls last",
-  "things group by n having MIN(answer)",
-  "things where at > unixepoch() - 60",
-  "things a join counts b where a.at < ?"
-])("one warning for %s", (text) => {
-  expect(warningsOf(text, 1e12)).toEqual(["sql-type-mismatch"])
-})
-
-test.each([
-  "things where datetime(at) > datetime('now') and unixepoch(at) > ? and at > 2027 and at >= date('now')",
+  "things where datetime(at) > datetime('now') and unixepoch(at) > # and at > 2027 and at >= date('now')",
   "things where at >= datetime('now', 'start of month', '-1 month') and datetime('2027-02-01') > at",
   "things where t = 'at > datetime(1)' /* at > 12345 */ -- at > current_timestamp",
-  "things where n + at > 12345 and 12345 < at * 10",
-  "things where at > replace(datetime('now'), ' ', 'T')",
-  "things a join counts b where b.at < ?",
-  "things where answer = 1 or answer > n order by tags, answer ->> '$'",
-  "counts where at > ? and 'things'",
+  "things where at > replace(datetime('now'), ' ', 'T') or at > '' or at > 0 or coalesce(at, 'never') = 'never'",
+  "things where at between '1970' and '1970-01~' and at <= '2027-02-31' and at like '1970%'",
+  "things where at > 0 and at < 9999",
+  "things a join counts b where b.at < #",
+  "things where exists (select 1 from counts where at - 1 < #)",
+  "things where exists (select 1 from json_each(tags) at, (select 5 as at) where at * 2 < #)",
+  "things where answer = 1 or answer > n or 50 < answer or answer = '\"yes\"' order by tags, answer ->> '$'",
+  "(select answer ->> '$' as answer from things order by answer collate nocase)",
+  "(select at from things union all select at from counts) where at > #",
+  "counts where at > # and 'things'",
   "(select datetime(at) at from things) where at > current_timestamp",
-  "(with x(at) as (select unixepoch(at) from things) select * from x where at > ?)"
-])("no warning for %s", (text) => {
-  expect(warningsOf(text, 1e12)).toEqual([])
+  "(with x(at) as (select unixepoch(at) from things) select * from x where at > #)",
+  "(with things as (select at from counts) select * from things where at + 1 > #)",
+  "(with recursive x(at) as (select 1 union all select at + 1 from x where at < 3) select x.at from x, things)",
+  "things where case when at is null then 0 else unixepoch(at) end > # and at is not distinct from at"
+])("select 1 from %s is accepted", async (text) => {
+  const params = text.includes("#") ? [1e12] : []
+  expect(await failureOf(run(`select 1 from ${text}`, ...params))).toBe("no error")
+})
+
+test("a converted operand uses the index, and keeps the name of its result column", async () => {
+  for (const bound of ["#", "'2027-01-01 10:00'", "datetime('now')", "(select t from things limit 1)"]) {
+    const params = bound === "#" ? ["2027-01-01"] : []
+    expect((await run(`explain query plan select * from things where at = ${bound}`, ...params))[0]).toStartWith(
+      "SEARCH"
+    )
+  }
+  const names = ["at > '1970'", "datetime('now')>at", "'1970'<at"]
+  const { results } = await sql.batch([{ sql: `select ${names.join()} from things` }])
+  expect(results[0].columns).toEqual(names)
+})
+
+test("broken and deeply nested statements get an ordinary error", async () => {
+  for (const text of ["at >", "at between", "case when at > '1", "at in (", "a.", "at collate", "(".repeat(50_000)])
+    expect(await failureOf(run(`select 1 from things where ${text}`))).toStartWith("invalid-argument: sql: ")
+  expect(await run(`select _key from things where ${"(".repeat(900)}at > '1970'${")".repeat(900)}`)).toHaveLength(2)
 })
 
 test.each([
@@ -231,20 +252,19 @@ test("a text is parsed once, and the cache is bounded", () => {
 })
 
 test("a cached text is checked against the parameters of each call", () => {
-  const sent = []
-  const binder = new Binder([layoutOf(things).layout], (event) => sent.push(event.column))
+  const binder = new Binder([layoutOf(things).layout])
   const bind = (at) => binder.bind([{ sql: "select 1 from things where n = 12345 and at > ?", params: [at] }], "batch")
-  bind(new Date(1))
-  expect(sent).toEqual([])
-  bind(1e12)
-  expect(sent).toEqual(["at"])
+  expect(bind("2027-01-01 10:00")[0].statement.params).toEqual(["2027-01-01T10:00:00.000Z"])
+  expect(() => bind(1e12)).toThrow("whose unit is unknown")
 })
 
 test("a long list of marks is one comparison, and keeps the positions of all parameters", async () => {
   const ones = Array(20).fill(1)
   const list = `(#${", #".repeat(ones.length)})`
   const where = (condition, ...params) => run(`select _key from things where ${condition}`, ...params)
-  expect(new StatementTexts([]).of(`select n in ${list.replaceAll("#", "?")}`).comparisons).toHaveLength(2)
+  expect(
+    new StatementTexts([]).of(`select n in ${list.replaceAll("#", "?")}`).uses.comparisons[0].operands
+  ).toHaveLength(2)
   expect(await where(`n in ${list} and n in (#)`, ...ones, 2, [2, 3])).toEqual([2])
   expect(await where(`tags in ${list}`, ["a"], ...ones)).toEqual([3])
   expect(await failureOf(where(`tags and at in ${list}`, ...ones, day))).toContain("parameter 21 ")

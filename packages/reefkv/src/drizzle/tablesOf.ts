@@ -1,7 +1,7 @@
 /** Makes Drizzle's tables from collections, and converts the values of their columns. */
 import { errorIn } from "@reefkv/database/internal"
 import { shown } from "@reefkv/format"
-import { type Cell, type Column, cellOf, layoutOf } from "@reefkv/sql/internal"
+import { type Cell, type Column, cellOf, layoutOf, timestampOf } from "@reefkv/sql/internal"
 import type { ColumnType, SqlCollection, SqlTable } from "@reefkv/sql/internal/api"
 import { customType, type SQLiteColumnBuilderBase, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import type { DrizzleTable } from "./DrizzleTable.ts"
@@ -17,6 +17,14 @@ const asNumber: Decoder = (cell, column) => {
   return BigInt(Number(cell)) === cell ? Number(cell) : refuseRounding(cell, column)
 }
 
+/** Reads text without a zone as UTC, which is how SQLite's date functions write it. */
+const asDate: Decoder = (cell, column) => {
+  const date = new Date((typeof cell === "string" && timestampOf(cell)?.iso) || Number.NaN)
+  if (!Number.isNaN(date.getTime())) return date
+  const advice = "Compute a date with datetime(), as in datetime(seconds, 'unixepoch')"
+  throw errorIn("drizzle", `${shown(cell)} is no ISO timestamp, which the type of ${column} needs. ${advice}`)
+}
+
 /**
  * The decoder for each column type. Drizzle never calls a decoder for NULL. With `mapWith`, a decoder also gets
  * computed values, such as a sum.
@@ -29,8 +37,8 @@ const decoders: Readonly<Record<ColumnType, Decoder>> = {
   bigint: (cell, column) =>
     typeof cell === "number" && !Number.isSafeInteger(cell) ? refuseRounding(cell, column) : BigInt(String(cell)),
   boolean: (cell) => Boolean(cell),
-  date: (cell) => new Date(String(cell)),
-  json: (cell) => JSON.parse(String(cell))
+  date: asDate,
+  json: (cell, column) => (typeof cell === "string" ? JSON.parse(cell) : asNumber(cell, column))
 }
 
 const columnOf = (table: string, { name, type }: Column): SQLiteColumnBuilderBase => {

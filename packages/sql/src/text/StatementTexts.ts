@@ -1,18 +1,18 @@
 /** Caches parsed statements, because parsing takes half as long as a lookup by key. */
 import type { Layout } from "../protocol.ts"
-import { StatementText } from "./StatementText.ts"
+import { StatementText, type Tables, tablesOf } from "./StatementText.ts"
 import { withSameLiterals } from "./sameLiterals.ts"
 
 /** The most characters of all cached statements. A longer statement is cached alone. */
 const cachedCharsMax = 2 ** 17
 
 export class StatementTexts {
-  private readonly layouts: ReadonlyArray<Layout>
+  private readonly tables: Tables
   private readonly bySql = new Map<string, StatementText>()
   private chars = 0
 
   constructor(layouts: ReadonlyArray<Layout>) {
-    this.layouts = layouts
+    this.tables = tablesOf(layouts)
   }
 
   /**
@@ -30,7 +30,7 @@ export class StatementTexts {
       this.bySql.clear()
       this.chars = 0
     }
-    const text = new StatementText(sql, this.layouts)
+    const text = new StatementText(sql, this.tables)
     this.bySql.set(sql, text)
     this.chars += sql.length
     return text

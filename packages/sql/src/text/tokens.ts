@@ -3,10 +3,14 @@ import { folded } from "../names.ts"
 
 export interface Token {
   /** A `mark` is the `?` of a parameter, and a `group` is a pair of parentheses. */
-  readonly kind: "name" | "keyword" | "string" | "number" | "mark" | "symbol" | "group"
+  readonly kind: "name" | "keyword" | "string" | "number" | "blob" | "mark" | "symbol" | "group"
   /** The token's text, in lower case and without quotes. */
   readonly text: string
   readonly offset: number
+  /** The offset after the token. For a group, it is set when its closing parenthesis is read. */
+  end: number
+  /** Set for a string or a name in quotes, which is never a keyword. */
+  readonly isQuoted?: boolean
   /** The index of a mark's parameter. */
   readonly parameter?: number
   /**
@@ -21,7 +25,7 @@ export interface Token {
 export type Tokens = ReadonlyArray<Token>
 
 const pattern =
-  /\(\?,[?, ]{32,}\)|--[^\n]*|\/\*.*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|\d[\w.]*|[\w$\x80-\uffff]+|->>?|[<>=!]=|<[<>]|>>|\|\||\S/gs
+  /\(\?,[?, ]{32,}\)|--[^\n]*|\/\*.*?(?:\*\/|$)|[xX]'[^']*'|(?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|\.?\d(?:[eE][+-]\d|[\w.])*|[\w$\x80-\uffff]+|->>?|[<>=!]=|<[<>]|>>|\|\||\S/gs
 
 /** The keywords that can stand next to a comparison. `end` is left out, because it often names a column. */
 const keywords: ReadonlySet<string> = new Set(
@@ -30,20 +34,25 @@ const keywords: ReadonlySet<string> = new Set(
 )
 
 const tokenOf = (source: string, offset: number): Token => {
-  const [text, first] = [folded(source), source.charAt(0)]
-  if (first === "[") return { kind: "name", text: text.slice(1, -1), offset }
-  if ("'\"`".includes(first))
-    return { kind: first === "'" ? "string" : "name", text: text.slice(1, -1).replaceAll(first + first, first), offset }
-  if (/\d/.test(first)) return { kind: "number", text, offset }
-  return { kind: keywords.has(text) ? "keyword" : /[\w\x80-\uffff]/.test(first) ? "name" : "symbol", text, offset }
+  const [text, first, end] = [folded(source), source.charAt(0), offset + source.length]
+  if (first === "[") return { kind: "name", text: text.slice(1, -1), offset, end, isQuoted: true }
+  if ("'\"`".includes(first)) {
+    const unquoted = text.slice(1, -1).replaceAll(first + first, first)
+    return { kind: first === "'" ? "string" : "name", text: unquoted, offset, end, isQuoted: true }
+  }
+  if (text.startsWith("x'")) return { kind: "blob", text, offset, end }
+  if (/^\.?\d/.test(text)) return { kind: "number", text, offset, end }
+  return { kind: keywords.has(text) ? "keyword" : /[\w\x80-\uffff]/.test(first) ? "name" : "symbol", text, offset, end }
 }
 
 /** True for one of these keywords or symbols, but not for a string or a quoted name with the same text. */
 export const isSyntax = (token: Token | undefined, ...texts: ReadonlyArray<string>): boolean =>
   (token?.kind === "keyword" || token?.kind === "symbol") && texts.includes(token.text)
 
-export const endsValue = (token: Token | undefined): boolean =>
-  token !== undefined && token.kind !== "keyword" && token.kind !== "symbol"
+/** Like `isSyntax`, but also for the words that are keywords only in some places, such as `end` and `like`. */
+export const isWord = (token: Token | undefined, text: string): boolean => token?.text === text && !token.isQuoted
+
+export const isQuery = (tokens: Tokens): boolean => isSyntax(tokens[0], "select", "values") || isWord(tokens[0], "with")
 
 /** Returns the tokens of the top level, and those of each pair of parentheses. */
 export const levelsOf = (sql: string): ReadonlyArray<Tokens> => {
@@ -52,30 +61,35 @@ export const levelsOf = (sql: string): ReadonlyArray<Tokens> => {
   const outer: Array<Array<Token>> = []
   let marks = 0
   for (const { 0: text, index: offset } of sql.matchAll(pattern)) {
-    if (text.startsWith("--") || text.startsWith("/*")) continue
+    if (text === ";" || text.startsWith("--") || text.startsWith("/*")) continue
+    const end = offset + text.length
     if (text === "(") {
       const inner: Array<Token> = []
-      level.push({ kind: "group", text, offset, inner })
+      level.push({ kind: "group", text, offset, end, inner })
       outer.push(level)
       levels.push(inner)
       level = inner
     } else if (text.startsWith("(")) {
       let count = 0
       for (let at = 0; at < text.length; at++) if (text[at] === "?") count++
-      const mark: Token = { kind: "mark", text: "?", offset: offset + 1, parameter: marks, count }
-      level.push({ kind: "group", text: "(", offset, inner: [mark] })
+      const mark: Token = { kind: "mark", text: "?", offset: offset + 1, end: end - 1, parameter: marks, count }
+      level.push({ kind: "group", text: "(", offset, end, inner: [mark] })
       marks += count
-    } else if (text === ")") level = outer.pop() ?? level
-    else level.push(text === "?" ? { kind: "mark", text, offset, parameter: marks++ } : tokenOf(text, offset))
+    } else if (text === ")" && outer.length > 0) {
+      level = outer.pop()!
+      level.at(-1)!.end = end
+    } else level.push(text === "?" ? { kind: "mark", text, offset, end, parameter: marks++ } : tokenOf(text, offset))
   }
   return levels
 }
 
-export const splitAtCommas = (tokens: Tokens): ReadonlyArray<Tokens> => {
+export const splitAt = (tokens: Tokens, ...separators: ReadonlyArray<string>): ReadonlyArray<Tokens> => {
   const parts: Array<Array<Token>> = [[]]
   for (const token of tokens) {
-    if (isSyntax(token, ",")) parts.push([])
+    if (isSyntax(token, ...separators)) parts.push([])
     else parts.at(-1)!.push(token)
   }
   return parts
 }
+
+export const splitAtCommas = (tokens: Tokens): ReadonlyArray<Tokens> => splitAt(tokens, ",")

@@ -1,7 +1,9 @@
 /** Runs the callers' statements. `statements.ts` has checked their first words. */
 import type { Database, Statement } from "better-sqlite3"
+import { conversions } from "../conversions.ts"
 import { columnNamesOf, mentions, searchTableOf } from "../names.ts"
 import type { BoundStatement, Cell, Layout } from "../protocol.ts"
+import { functionOf, nameAsWritten } from "../rewrites.ts"
 import type { SqlResult } from "../types.ts"
 import { fromSqlite, toSqlite } from "./integers.ts"
 import { exceeds64Bits, refuseLargeInputs } from "./overflow.ts"
@@ -23,6 +25,11 @@ export class Reader {
   constructor(db: Database, layouts: ReadonlyArray<Layout>) {
     this.db = db
     this.layouts = layouts
+    // As deterministic functions, they run once for a constant operand, and the comparison can use an index.
+    for (const [name, convert] of Object.entries(conversions))
+      db.function(functionOf(name), { deterministic: true, safeIntegers: true }, (cell, column) =>
+        convert(cell as Cell, String(column))
+      )
   }
 
   select(statements: ReadonlyArray<BoundStatement>): Array<SqlResult> {
@@ -47,8 +54,9 @@ export class Reader {
       }
       const columns = statement.columns()
       const computed = columns.find(({ column }, i) => column === null && withLargeFloats.has(i))
-      if (computed !== undefined) refuseLargeInputs(this.db, this.layouts, { params, sql }, computed.name)
-      return { columns: columns.map(({ name }) => name), rows }
+      if (computed !== undefined)
+        refuseLargeInputs(this.db, this.layouts, { params, sql }, nameAsWritten(computed.name))
+      return { columns: columns.map(({ name }) => nameAsWritten(name)), rows }
     })
   }
 

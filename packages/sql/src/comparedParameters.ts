@@ -1,0 +1,42 @@
+/** Gives a parameter the encoding of the value with which it is compared, or refuses it. */
+import { errorIn } from "@reefkv/database/internal"
+import { cellOf } from "./cells.ts"
+import { conversions } from "./conversions.ts"
+import { hasKind, isList } from "./parameters.ts"
+import type { Cell } from "./protocol.ts"
+import { isSqliteTime, type Value } from "./text/operands.ts"
+import { conversionFor, hasQuotes, nameOf, orderRefusal } from "./text/plan.ts"
+
+/** Spells a Date like the result of `date()` or `datetime()`. It keeps all parts that are not zero. */
+const inSqliteSpelling = (iso: string, { type }: Value): string => {
+  if (type === "day") return iso.replace("T00:00:00.000Z", "")
+  const text = iso.replace("T", " ").slice(0, -1)
+  return type === "seconds" ? text.replace(/\.000$/, "") : text
+}
+
+/** `value` is the parameter as the caller gave it, and `cell` is its ordinary conversion. */
+export const comparedCell = (value: unknown, cell: Cell, other: Value, isRange: boolean): Cell => {
+  if (isSqliteTime(other)) return hasKind(value, "Date") ? inSqliteSpelling(String(cell), other) : cell
+  const conversion = conversionFor(other)
+  if (conversion === undefined) return cell
+  if (conversion === "json") {
+    if (isRange && typeof cell === "string" && hasQuotes(other)) throw errorIn("sql", orderRefusal(other))
+    const type = hasKind(value, "Date") ? "date" : typeof value
+    if (type !== "string" && other.column?.scalars?.includes(type)) return cellOf(value, "json")
+  }
+  try {
+    return conversions[conversion](cell, nameOf(other))
+  } catch (error) {
+    throw error instanceof Error ? errorIn("sql", error.message) : error
+  }
+}
+
+/** Throws if the parameter is a list, and `other` holds single values. SQLite would compare the list's JSON text. */
+export const refuseWholeList = (value: unknown, index: number, other: Value): void => {
+  if (!isList(value) || other.type === "json" || other.type === "any") return
+  throw errorIn(
+    "sql",
+    `parameter ${index + 1} is a list, but is compared with ${nameOf(other)} as one value. For its elements, write ` +
+      `in (\${list}) or not in (\${list}) in a template, or else in (select value from json_each(?)). For its text, pass JSON.stringify(list)`
+  )
+}

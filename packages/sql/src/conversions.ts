@@ -1,0 +1,77 @@
+/**
+ * Converts an operand to the encoding of the column with which it is compared, or throws if it has no such form. The
+ * caller's thread applies these functions to parameters. For any other operand, the statement is rewritten to call them
+ * in SQLite, so both give the same rows.
+ */
+import type { Cell } from "./protocol.ts"
+import { toSqlite } from "./thread/integers.ts"
+import { timestampOf } from "./timestamps.ts"
+
+const shortened = (cell: Cell): string => (typeof cell === "string" ? `'${cell.slice(0, 60)}'` : String(cell))
+
+/** Words that other databases read as a time, and the text of an invalid Date. */
+const wordsForTimes = /^(?:now|today|tomorrow|yesterday|invalid date)$/i
+/** An upper bound for all times that begin with a prefix, such as '2027-03~'. */
+const endOfPrefix = /^\d{4}[\dT:.-]*[zZ~\x7f-\uffff]+$/
+const numeric = /^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/
+/** A smaller number can only be a year, or a bound before all dates. */
+const firstNumberBeyondYears = 10_000
+
+const toDate = (cell: Cell, column: string): Cell => {
+  // A number can arrive as text, because SQLite's planner applies the column's affinity to constant arguments.
+  if (typeof cell === "number" || typeof cell === "bigint" || (typeof cell === "string" && numeric.test(cell))) {
+    const year = Math.trunc(Number(cell))
+    if (Math.abs(year) < firstNumberBeyondYears)
+      return `${String(Math.max(year, 0)).padStart(4, "0")}-01-01T00:00:00.000Z`
+    const advice = "Pass a Date, or compare numbers, as in unixepoch(at) > unixepoch('now', '-1 hour')"
+    throw new Error(`the date ${column} is compared with the number ${cell}, whose unit is unknown. ${advice}`)
+  }
+  if (typeof cell !== "string") return cell
+  const time = timestampOf(cell)
+  // With its finer digits at the end, the text sorts between two milliseconds and equals neither.
+  if (time !== undefined) return time.iso + time.finerDigits
+  // Keep a placeholder such as '' or 'never', which spells no time.
+  if (!/\d/.test(cell) && !wordsForTimes.test(cell)) return cell
+  if (endOfPrefix.test(cell)) return cell
+  const advice = "Pass a Date, ISO text such as '2027-03-01T09:00:00Z', or datetime('now')"
+  throw new Error(`the date ${column} is compared with ${shortened(cell)}, which is no ISO timestamp. ${advice}`)
+}
+
+/** A bigint is an integer if it fits into 64 bits, and decimal text otherwise. */
+export const cellOfBigint = (value: bigint): Cell => (BigInt.asIntN(64, value) === value ? value : String(value))
+
+export const toBigint = (cell: Cell): Cell =>
+  typeof cell === "string" && /^[+-]?\d+$/.test(cell) ? cellOfBigint(BigInt(cell)) : cell
+
+const toBoolean = (cell: Cell, column: string): Cell => {
+  if (typeof cell !== "string" || !/^(?:true|false)$/i.test(cell)) return cell
+  throw new Error(`the boolean ${column} is compared with the text '${cell}'. Write ${cell} without quotes`)
+}
+
+export const plainValueAdvice = (column: string): string =>
+  `Write ${column} ->> '$' for its plain value, or give it the type "any" in the option columns`
+
+const isJsonText = (text: string): boolean => {
+  try {
+    return typeof JSON.parse(text) !== "number"
+  } catch {
+    return false
+  }
+}
+
+const toJson = (cell: Cell, column: string): Cell => {
+  if (typeof cell !== "string" || isJsonText(cell)) return cell
+  const problem = `${column} is compared with ${shortened(cell)}, but holds JSON, in which a string has quotes`
+  throw new Error(`${problem}. ${plainValueAdvice(column)}`)
+}
+
+export const conversions = {
+  date: toDate,
+  bigint: toBigint,
+  boolean: toBoolean,
+  json: toJson,
+  /** Turns a whole REAL into an INTEGER just before it becomes text, so that the text is "7" and not "7.0". */
+  whole: toSqlite
+}
+
+export type Conversion = keyof typeof conversions

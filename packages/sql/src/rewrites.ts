@@ -1,0 +1,61 @@
+/**
+ * Rewrites parts of a statement. SQLite names a result column without an alias after its SQL text, so each rewrite has a
+ * form that `nameAsWritten` can undo.
+ */
+import type { Conversion } from "./conversions.ts"
+
+/** The call of a conversion around the operand from `start` to `end`. */
+export interface Call {
+  readonly start: number
+  readonly end: number
+  /** `strftime` converts the results of SQLite's date functions, which is faster than a call of JavaScript for each row. */
+  readonly conversion: Conversion | "strftime"
+  /** The column that the conversion's error message names. */
+  readonly column: string
+}
+
+/** The name of the SQL function that applies a conversion. */
+export const functionOf = (conversion: string): string => `reefkv_${conversion}`
+
+/**
+ * The subquery that yields a list's members. JSON cannot hold bytes, so bytes are passed as a hex string inside an
+ * array.
+ *
+ * The result of `iif` has no type affinity, like a parameter and unlike the column `value`. SQLite therefore converts
+ * it to the type of the left operand, and can use that operand's index.
+ */
+const members = "select /* list */ iif(type = 'array', unhex(value ->> 0), value) from json_each(?)"
+
+const isoFormat = "strftime/*reefkv*/('%Y-%m-%dT%H:%M:%fZ',"
+
+/** The space separates the call from a keyword, as in `between'2027'`. */
+const openingOf = ({ conversion }: Call): string =>
+  conversion === "strftime" ? ` ${isoFormat}` : ` ${functionOf(conversion)}(`
+
+const closingOf = ({ column, conversion }: Call): string =>
+  conversion === "strftime" ? "/*reefkv*/)" : `/*reefkv*/,'${column.replaceAll("'", "''")}')`
+
+const addedByCalls = / ?(?:reefkv_[a-z]+\(|strftime\/\*reefkv\*\/\('[^']*',)|\/\*reefkv\*\/(?:,(?:'[^']*')+)?\)/g
+
+export const nameAsWritten = (column: string): string => {
+  const name = column.replaceAll(members, "?")
+  return name.includes("/*reefkv*/") ? name.replace(addedByCalls, "") : name
+}
+
+/** Adds the calls, and turns the `?` at each offset of `lists` into the subquery of a list's members. */
+export const rewritten = (sql: string, calls: ReadonlyArray<Call>, lists: ReadonlyArray<number>): string => {
+  if (calls.length === 0 && lists.length === 0) return sql
+  // Calls can be nested and share an offset. The sorts are stable, so the inner call opens last and closes first.
+  const outerFirst = calls.toSorted((a, b) => a.start - b.start || b.end - a.end)
+  const edits = [
+    ...outerFirst.toReversed().map((call) => ({ at: call.end, text: closingOf(call), replaced: 0 })),
+    ...outerFirst.map((call) => ({ at: call.start, text: openingOf(call), replaced: 0 })),
+    ...lists.map((at) => ({ at, text: members, replaced: 1 }))
+  ]
+  let [result, from] = ["", 0]
+  for (const { at, replaced, text } of edits.sort((a, b) => a.at - b.at)) {
+    result += sql.slice(from, at) + text
+    from = at + replaced
+  }
+  return result + sql.slice(from)
+}

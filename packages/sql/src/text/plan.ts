@@ -1,0 +1,78 @@
+/**
+ * Decides what a statement needs so that the copy's encodings give right rows: which operands are converted, and which
+ * uses are refused. Only operands of a known type cause either.
+ */
+import { type Conversion, plainValueAdvice } from "../conversions.ts"
+import type { Call } from "../rewrites.ts"
+import { type Comparison, isDate, isSqliteTime, type Operand, parametersOf, type Uses, type Value } from "./operands.ts"
+
+export interface Plan {
+  /** Why the statement is refused, whatever its parameters are. */
+  refusal?: string
+  /** The calls that convert operands other than parameters. */
+  readonly calls: Array<Call>
+  /** For each compared parameter, the value with which it is compared. */
+  readonly compared: Map<number, { readonly other: Value; readonly isRange: boolean }>
+}
+
+export const nameOf = ({ column }: Value): string => column?.name ?? "an expression"
+
+/** True for a JSON column whose value can be a string, a date or a bigint, which JSON puts in quotes. */
+export const hasQuotes = ({ column, type }: Value): boolean =>
+  type === "json" && column?.scalars?.some((scalar) => scalar !== "number" && scalar !== "boolean") === true
+
+/** The conversion for the parameters and the string literals that are compared with this value. */
+export const conversionFor = (value: Value): Conversion | undefined => {
+  if (isDate(value)) return "date"
+  if (value.type === "json") return value.column?.scalars === undefined ? undefined : "json"
+  return value.type === "bigint" || value.type === "boolean" ? value.type : undefined
+}
+
+export const orderRefusal = (value: Value): string =>
+  `${nameOf(value)} holds JSON, whose strings have quotes and do not sort like text. ${plainValueAdvice(nameOf(value))}`
+
+const convert = (plan: Plan, { end, start }: Operand, conversion: Call["conversion"], other: Value): void => {
+  if (start < end) plan.calls.push({ start, end, conversion, column: nameOf(other) })
+}
+
+/** Refuses an operand whose plain value a union column holds in another form. */
+const checkAgainstJson = (plan: Plan, json: Value, operand: Operand, isRange: boolean): void => {
+  const type = operand.literal ?? operand.type
+  const isText = type === "string" || type === "date"
+  if (isRange && isText && hasQuotes(json)) plan.refusal ??= orderRefusal(json)
+  const differs = json.column?.scalars?.some((scalar) => scalar === type && scalar !== "number")
+  if (differs && operand.literal !== "string")
+    plan.refusal ??= `${nameOf(json)} holds JSON text, but is compared with a plain ${type}. ${plainValueAdvice(nameOf(json))}`
+}
+
+const planComparison = (plan: Plan, { isRange, operands }: Comparison): void => {
+  // The first operand is compared with all others. If it is a date or meets one, they must all have a date's encoding.
+  const [first] = operands
+  const typed = operands.find(({ type }) => type !== undefined && type !== "null")
+  const leader = operands.find(isDate) ?? (first?.type === undefined ? typed : first)
+  if (leader === undefined) return
+  const conversion = conversionFor(leader)
+  const json = operands.find((one) => conversionFor(one) === "json")
+  for (const operand of operands) {
+    if (json !== undefined && operand !== json) checkAgainstJson(plan, json, operand, isRange)
+    if (operand.parameter !== undefined) {
+      for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader, isRange })
+    } else if (conversion === "date") {
+      if (operand.type !== "date" && operand.type !== "null")
+        convert(plan, operand, isSqliteTime(operand) ? "strftime" : conversion, leader)
+    } else if (conversion !== undefined && operand.literal === "string") convert(plan, operand, conversion, leader)
+  }
+}
+
+export const planOf = ({ asNumber, asText, comparisons, sorted }: Uses): Plan => {
+  const plan: Plan = { calls: [], compared: new Map() }
+  for (const operand of asText) if (operand.type === "number") convert(plan, operand, "whole", operand)
+  for (const comparison of comparisons) planComparison(plan, comparison)
+  const [date, quoted] = [asNumber.find(({ type }) => type === "date"), sorted.find(hasQuotes)]
+  if (date !== undefined) {
+    const name = nameOf(date)
+    plan.refusal ??= `the date ${name} is used as a number, which would be only its year. Write unixepoch(${name}), date(${name}) or strftime('%Y', ${name})`
+  }
+  if (quoted !== undefined) plan.refusal ??= orderRefusal(quoted)
+  return plan
+}
