@@ -19,6 +19,12 @@ export const comparedCell = (value: unknown, cell: Cell, other: Value, isRange: 
   if (isSqliteTime(other)) return hasKind(value, "Date") ? inSqliteSpelling(String(cell), other) : cell
   const conversion = conversionFor(other)
   if (conversion === undefined) return cell
+  // The ISO text of such a year begins with a plus sign, which sorts before all digits.
+  if (conversion === "date" && isRange && typeof cell === "string" && /^\+\d{6}-/.test(cell))
+    throw errorIn(
+      "sql",
+      `${nameOf(other)} is compared with ${cell}, but years after 9999 do not sort. Pass an earlier date`
+    )
   if (conversion === "json") {
     if (isRange && typeof cell === "string" && hasQuotes(other)) throw errorIn("sql", orderRefusal(other))
     const type = hasKind(value, "Date") ? "date" : typeof value

@@ -153,6 +153,7 @@ test.each([
   ["things where at > #", ["03/01/2027"], "'03/01/2027', which is no ISO timestamp"],
   ["things where at > #", ["Mon, 01 Mar 2027 09:00:00 GMT"], "no ISO timestamp"],
   ["things where at > #", ["2027-13-01T00:00+01:00"], "no ISO timestamp"],
+  ["things where at < #", [new Date(8.64e15)], "years after 9999"],
   ["things where at > 'now'", [], "datetime('now')"],
   ["things where at - # > 5", [new Date(0)], "only its year"],
   ["things where cast(at as date) = '2027-03-01'", [], "date(at)"],
