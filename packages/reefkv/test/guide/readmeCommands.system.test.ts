@@ -59,7 +59,7 @@ const onPlayground = [
   "bun start",
   "bun run ctl status",
   "bun run ctl get city/NZ/Gore/087744",
-  'bun run ctl sql "select city, country from demo_cities join demo_countries using (code) limit 5"'
+  'bun run ctl sql "select city, country from demo_cities join demo_countries using (code) order by population desc limit 5"'
 ]
 testCommands(onPlayground, async (start, status, get, sql) => {
   const playground = start("--port 0")
