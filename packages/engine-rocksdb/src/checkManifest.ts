@@ -13,6 +13,8 @@ import { missingFile } from "./rocksdbError.ts"
 const blockBytes = 32_768
 /** A checksum, two bytes of length, and the type. */
 export const headerBytes = 7
+/** The types of a whole record, and of the last fragment of a record. */
+export const endingTypes: ReadonlySet<number> = new Set([1, 4])
 const recycledTypes = new Set([5, 6, 7, 8, 11, 131])
 
 /** Reads the MANIFEST that CURRENT names, if it names one. Throws EngineError if that file is missing. */
@@ -25,14 +27,18 @@ export const readManifest = (folder: string): { readonly name: string; readonly 
   return { name, bytes: readFileSync(join(folder, name)) }
 }
 
+/** The end of the fragment whose header is at `at`. */
+export const endOf = (bytes: Buffer, at: number): number => at + headerBytes + bytes.readUInt16LE(at + 4)
+
 /** Yields the offset of each header that RocksDB reads. */
 export function* headersIn(bytes: Buffer): Generator<number> {
   for (let block = 0; block < bytes.length; block += blockBytes) {
     const end = Math.min(bytes.length, block + blockBytes)
-    for (let at = block; at + headerBytes <= end; at += headerBytes + bytes.readUInt16LE(at + 4)) {
-      // RocksDB skips the rest of the block after an empty header, which a power loss leaves for an unsynced record.
-      if (bytes.readUIntLE(at + 4, 3) === 0) break
+    for (let at = block; at + headerBytes <= end; at = endOf(bytes, at)) {
       yield at
+      // A power loss can zero either end of an unsynced header. Its length is then wrong, and RocksDB skips the rest of
+      // the block.
+      if (bytes[at + 6] === 0 || bytes.readUIntLE(at, 5) === 0) break
     }
   }
 }

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { EngineError } from "@reefkv/engine"
 import { MemTable } from "@reefkv/engine/table"
 import type { Binding } from "./binding.ts"
-import { headerBytes, headersIn, readManifest } from "./checkManifest.ts"
+import { endingTypes, endOf, headerBytes, headersIn, readManifest } from "./checkManifest.ts"
 import { readDurableBatch } from "./durableBatch.ts"
 import { encode } from "./manifestOf.ts"
 import { defaults } from "./options.ts"
@@ -17,8 +17,6 @@ import { dataFolder } from "./storeDirectory.ts"
 
 /** The last records add the newest tables, so only this many are looked up. */
 const newestTablesMax = 16
-/** The types of a whole record, and of the last fragment of a record. */
-const endingTypes = new Set([1, 4])
 
 /** Throws EngineError if RocksDB's files and the journal lack a durable batch. Changes no file. */
 export const checkBatches = (binding: Binding, directory: string): void => {
@@ -33,10 +31,9 @@ export const checkBatches = (binding: Binding, directory: string): void => {
 
 /** The content of the MANIFEST up to its last complete record. RocksDB ignores a record that is cut short. */
 const recordsIn = (bytes: Buffer): Buffer => {
-  const endOf = (at: number) => at + headerBytes + bytes.readUInt16LE(at + 4)
   const headers = [...headersIn(bytes)]
-  const last = headers.findLastIndex((at) => endingTypes.has(bytes[at + 6]!) && endOf(at) <= bytes.length)
-  return Buffer.concat(headers.slice(0, last + 1).map((at) => bytes.subarray(at + headerBytes, endOf(at))))
+  const last = headers.findLastIndex((at) => endingTypes.has(bytes[at + 6]!) && endOf(bytes, at) <= bytes.length)
+  return Buffer.concat(headers.slice(0, last + 1).map((at) => bytes.subarray(at + headerBytes, endOf(bytes, at))))
 }
 
 /** A record lists a table by its number, followed by its size. */

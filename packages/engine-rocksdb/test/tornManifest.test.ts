@@ -6,11 +6,12 @@ import { bytes, copyRunningStore, dumpView, runScoped } from "@reefkv/engine/tes
 import { Effect } from "effect"
 import { checkManifest, headersIn } from "../src/checkManifest.ts"
 import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
-import { checksumOf } from "../src/manifestOf.ts"
+import { checksumOf, encode } from "../src/manifestOf.ts"
 import { peekRocksdb } from "../src/peek.ts"
 import { newPath } from "./temporary.ts"
 
 const sectorBytes = 512
+const blockBytes = 32_768
 
 test("the engine opens if a power loss has kept only the last sector of an unsynced record of the MANIFEST", () =>
   runScoped(
@@ -146,7 +147,6 @@ test("the store opens if a power loss has lost a sector in the first of a record
   runScoped(
     Effect.gen(function* () {
       const { manifest, read } = yield* storeWith(bytes(1))
-      const blockBytes = 32_768
       const start = readFileSync(manifest).length
       const fragments = [blockBytes - start, blockBytes, 100].map((length, i) => {
         const fragment = Buffer.alloc(length, 9)
@@ -160,3 +160,43 @@ test("the store opens if a power loss has lost a sector in the first of a record
       expect(yield* read).toEqual(bytes(2))
     })
   ))
+
+/** A tag that RocksDB may ignore. */
+const unknownTag = 8_192 + 99
+
+/** Appends a valid record with `length` bytes of content, in as many fragments as the blocks require. */
+const withRecord = (manifest: Buffer, length: number): Buffer => {
+  const field = [...encode(unknownTag), ...encode(length - 4)]
+  let [all, rest] = [manifest, Buffer.concat([Buffer.from(field), Buffer.alloc(length - field.length, 5)])]
+  for (let isFirst = true; rest.length > 0; isFirst = false) {
+    const content = rest.subarray(0, blockBytes - (all.length % blockBytes) - 7)
+    rest = rest.subarray(content.length)
+    const fragment = Buffer.concat([Buffer.alloc(7), content])
+    fragment.writeUInt16LE(content.length, 4)
+    fragment[6] = rest.length === 0 ? (isFirst ? 1 : 4) : isFirst ? 2 : 3
+    fragment.writeUInt32LE(checksumOf(fragment.subarray(6)))
+    all = Buffer.concat([all, fragment])
+  }
+  return all
+}
+
+test.each([...[1, 4, 5, 6].map((before) => [before, 8 * sectorBytes]), [7, blockBytes], [600, blockBytes]])(
+  "the store opens after the loss of either side of a record that begins %d bytes before byte %d",
+  (before, boundary) =>
+    runScoped(
+      Effect.gen(function* () {
+        for (const side of ["first", "second"]) {
+          const { manifest, read } = yield* storeWith(bytes(1))
+          const [old, start] = [readFileSync(manifest), boundary - before]
+          // Records of at most 16 KiB have a length of two bytes, as `withRecord` assumes.
+          const fills = boundary === blockBytes ? [12_000, 12_000] : []
+          const filled = fills.reduce(withRecord, old)
+          const content = withRecord(withRecord(filled, start - filled.length - 7), 2_000)
+          if (side === "first") content.fill(0, start, boundary)
+          else content.fill(0, boundary, boundary + sectorBytes)
+          writeFileSync(manifest, content)
+          expect([side, yield* read]).toEqual([side, bytes(2)])
+        }
+      })
+    )
+)
