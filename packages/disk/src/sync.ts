@@ -77,29 +77,32 @@ export const syncFile = (path: string): void => {
  */
 const cannotSyncDirectories = (cause: unknown): boolean => ["EINVAL", "ENOTSUP"].includes(codeOf(cause))
 
-/** Syncs a directory, which makes the creation, renaming and removal of its entries durable. */
-export const syncDirectory = (path: string): void => {
+/**
+ * Syncs a directory, which makes the creation, renaming and removal of its entries durable. If `held` is an open
+ * descriptor of the directory, the sync needs no free one.
+ */
+export const syncDirectory = (path: string, held?: number): void => {
   if (process.platform === "win32") return
-  const fd = openSync(path, "r")
+  const fd = held ?? openSync(path, "r")
   try {
     syncWith(fsyncSync, fd)
   } catch (error) {
     if (!(error instanceof Error && cannotSyncDirectories(error.cause))) throw error
   } finally {
-    closeSync(fd)
+    if (held === undefined) closeSync(fd)
   }
 }
 
 /** Like `syncDirectory`, but runs on the runtime's thread pool. */
-export const syncDirectoryLater = async (path: string): Promise<void> => {
+export const syncDirectoryLater = async (path: string, held?: number): Promise<void> => {
   if (process.platform === "win32") return
-  const fd = openSync(path, "r")
+  const fd = held ?? openSync(path, "r")
   try {
     const cause = await new Promise((done) => fsync(fd, done))
     if (!cause) emptyDriveCache(fd)
     else if (!cannotSyncDirectories(cause)) throw syncError(cause)
   } finally {
-    closeSync(fd)
+    if (held === undefined) closeSync(fd)
   }
 }
 

@@ -106,6 +106,36 @@ test.skipIf(process.platform !== "linux")("a journal that cannot open its second
   )
 )
 
+test.each([true, false])("the first syncs of a store need no free descriptor (blocking: %p)", (blockingSyncs) =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* newPath
+      yield* Effect.scoped(makeSqliteStore({ directory }))
+      const { engine, raftLog } = yield* makeSqliteStore({ directory, blockingSyncs, checkpointWorker: false })
+      const write = (n: number) =>
+        Effect.all([
+          raftLog.append([{ groupId: 1, entries: entriesFrom(n, n, 1, 10) }]),
+          engine.write(new WriteBatch().put("default", bytes(n), bytes(2)), { sync: true }),
+          engine.write(new WriteBatch().put("lock", bytes(n), bytes(2)), { sync: false }),
+          engine.sync
+        ])
+      const opening = spyOn(fs, "openSync").mockImplementation(() => {
+        throw Object.assign(new Error("too many open files"), { code: "EMFILE" })
+      })
+      yield* Effect.ensuring(
+        write(1),
+        Effect.sync(() => opening.mockRestore())
+      )
+      yield* write(2)
+      expect([engine.syncFailure(), raftLog.syncFailure(), raftLog.group(1).lastIndex]).toEqual([
+        undefined,
+        undefined,
+        2
+      ])
+    })
+  )
+)
+
 test("a close needs no free descriptor to delete a journal", () =>
   runScoped(
     Effect.map(temporaryDirectory, (directory) => {

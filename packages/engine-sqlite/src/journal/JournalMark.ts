@@ -11,7 +11,8 @@
  * write-ahead log. After a start, the mark and its checkpoint take three syncs, and leave the write-ahead log empty.
  */
 
-import { syncFile } from "@reefkv/disk/internal"
+import { closeSync } from "node:fs"
+import { openForSync, syncData } from "@reefkv/disk"
 import Database from "better-sqlite3"
 import { busyTimeoutMs } from "../contract/options.ts"
 import { countedTransaction, counterName } from "../file/commitCounter.ts"
@@ -91,7 +92,7 @@ export class JournalMark {
     if (!this.isDue(durable)) return
     const db = this.file.connection()
     const wal = `${this.file.path}-wal`
-    let isUnsynced = false
+    let unsyncedWal: number | undefined
     db.pragma("busy_timeout = 0")
     try {
       this.marked = readInfo(db).progress.neededRecord
@@ -100,7 +101,9 @@ export class JournalMark {
         // Save one sync if the write-ahead log is empty. SQLite normally syncs a new log's header separately, so that a
         // power loss cannot leave only the first frames of an older log. This commit writes just the first frame, so
         // the checkpoint's single sync of header and frame is enough.
-        isUnsynced = isFirst && sizeOf(wal) === 0
+        const isUnsynced = isFirst && sizeOf(wal) === 0
+        // Open the log before the commit, so that a shortage of descriptors only postpones the mark.
+        if (isUnsynced) unsyncedWal = openForSync(wal)
         if (isUnsynced) db.pragma("synchronous = OFF")
         try {
           countedTransaction(db, () => db.prepare(setInfo()).run(markName, String(durable.last)))
@@ -116,7 +119,12 @@ export class JournalMark {
     } finally {
       db.pragma(`busy_timeout = ${busyTimeoutMs}`)
     }
-    if (isUnsynced && this.needsCheckpoint) syncFile(wal)
+    if (unsyncedWal === undefined) return
+    try {
+      if (this.needsCheckpoint) syncData(unsyncedWal)
+    } finally {
+      closeSync(unsyncedWal)
+    }
   }
 
   private checkpoint(db: Database.Database): void {

@@ -24,7 +24,7 @@ import {
   type Reclaim,
   type TruncationMark
 } from "@reefkv/engine"
-import { closedError, onVolume, type Syncing } from "@reefkv/engine/internal"
+import { closedError, isShortage, onVolume, type Syncing } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { defaults, mayBlock, type SqliteOptions } from "../contract/options.ts"
 import { capacityOf, sizeOf } from "../file/fileSpace.ts"
@@ -245,11 +245,15 @@ class SqliteRaftLogState {
    * write-ahead log is deferred, because most stores write nothing to `raft.db` until the journal switches files.
    */
   private prepareCommits(): void {
-    if (this.reclaimer.hasFileWork || this.flush.neededOfOlder() !== undefined) this.file.restartWal()
-    else {
+    try {
       this.file.syncWalName()
-      this.worker.restarter = this.makeWorker
+    } catch (cause) {
+      // The append is durable, so a shortage of descriptors must not fail it. The next commit then syncs by itself.
+      if (isSyncFailure(cause) || !isShortage(cause)) throw cause
+      return
     }
+    if (this.reclaimer.hasFileWork || this.flush.neededOfOlder() !== undefined) this.file.restartWal()
+    else this.worker.restarter = this.makeWorker
   }
 
   /**
