@@ -32,3 +32,14 @@ test("the status counts the due expiries and has the figures of the store, while
   expect(cleanup.file_bytes).toBeGreaterThan(0)
   expect(await status()).toMatch(/\ncleanup +1,?200 expired rows to delete, .*for GC to search/)
 }, 60_000)
+
+test("the status has the figures of a store whose owner is another process, and answers slowly", async () => {
+  const program = `
+    import { open } from ${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))}
+    await open(${JSON.stringify(directory)})
+    console.log("open")
+    setInterval(() => Bun.sleepSync(20), 1)`
+  await using owner = Bun.spawn([process.execPath, "-e", program])
+  await owner.stdout.getReader().read()
+  expect(JSON.parse(await status("--json")).cleanup.file_bytes).toBeGreaterThan(0)
+}, 60_000)
