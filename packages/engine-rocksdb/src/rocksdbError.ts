@@ -19,7 +19,7 @@ const reasons: ReadonlyArray<readonly [words: RegExp, reason: EngineErrorReason]
 
 const advice: Partial<Record<EngineErrorReason, string>> = {
   corrupt: rejoinAdvice,
-  "disk-full": "free space on the disk; this write was not applied",
+  "disk-full": "free space on the disk",
   "read-only": "make the directory and its files writable for this user",
   locked: "another process has the directory open; stop it first"
 }

@@ -13,7 +13,8 @@ export type WriteOp =
   | { readonly type: "deleteFrom"; readonly cf: ColumnFamily; readonly start: Uint8Array }
 
 export class WriteBatch {
-  private ops: Array<WriteOp> | undefined = []
+  private ops: Array<WriteOp> = []
+  private isTaken = false
   private bytes = 0
 
   /** Bytes of keys and values so far. */
@@ -48,11 +49,15 @@ export class WriteBatch {
   /** Returns the operations and closes the batch. Only engines may call this. */
   takeOps(): ReadonlyArray<WriteOp> {
     const ops = this.open()
-    this.ops = undefined
+    this.isTaken = true
     return ops
   }
+  /** Returns a new batch with the same changes, to repeat a write that has failed. */
+  again(): WriteBatch {
+    return Object.assign(new WriteBatch(), { ops: [...this.ops], bytes: this.bytes })
+  }
   private open(): Array<WriteOp> {
-    if (this.ops === undefined) throw new Error("WriteBatch used twice: a batch is written once")
+    if (this.isTaken) throw new Error("WriteBatch used twice: a batch is written once")
     return this.ops
   }
 }

@@ -1,5 +1,6 @@
 export { CleanupMeter, type PendingCleanup } from "../raftstore/contract/CleanupMeter.ts"
 export { CpuMeter, type ReadCpu } from "../raftstore/contract/CpuMeter.ts"
+export { WriteWait } from "../raftstore/contract/WriteWait.ts"
 export { readEngine } from "../raftstore/disk/readEngine.ts"
 export { readRegionState } from "../raftstore/disk/records.ts"
 export { resumeHalted } from "../raftstore/disk/resumeHalted.ts"

@@ -8,7 +8,7 @@
 
 import { join } from "node:path"
 import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
-import { isWhollyReadable } from "@reefkv/core/internal"
+import { isWhollyReadable, WriteWait } from "@reefkv/core/internal"
 import { vanishedAdvice } from "@reefkv/disk/internal"
 import { Engine, EngineError, type EngineFactory, RaftLog } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
@@ -187,6 +187,8 @@ const start = Effect.fnUntraced(function* (
     transport: Effect.succeed(noTransport)
   }).pipe(
     Effect.provideContext(storeEngines),
+    // A custom engine may refuse all writes after its first failure.
+    Effect.provideService(WriteWait, ["sqlite", "rocksdb"].includes(engineKind) ? damage.onWriteWait : undefined),
     Effect.provideService(ClientOutage, () => sharing?.outageMs() ?? 0),
     Effect.provideService(SchedulerClient, { ...scheduler.client, reportResolved }),
     Effect.provideService(StoreEvents, {
@@ -194,6 +196,11 @@ const start = Effect.fnUntraced(function* (
       emit: (event) => {
         if (event.type === "PeerDamaged") damage.onPeer(event)
       }
+    })
+  )
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      damage.isClosing = true
     })
   )
   const { stopped, storeId } = store

@@ -29,6 +29,8 @@ const oldNoteWaitMs = 1_000
 export class Damage {
   private readonly regions = new Map<RegionId, string>()
   private stopped: KvError | undefined
+  private waiting: KvError | undefined
+  isClosing = false
   private hasReported = false
   private readonly onDamage: (message: string) => void
   private readonly directory: string | undefined
@@ -97,8 +99,15 @@ export class Damage {
     this.report(this.stopped.message, { isDamage: code === "damaged" })
   }
 
+  /** The store waits for disk space or descriptors, or has stopped waiting. New calls get the reason meanwhile. */
+  readonly onWriteWait = (error: EngineError | undefined): boolean => {
+    const message = `the store waits until it can write: ${error?.message}`
+    this.waiting = error && new KvError({ reason: "unavailable", message })
+    return !this.isClosing
+  }
+
   ofStore(): KvError | undefined {
-    return this.stopped
+    return this.stopped ?? this.waiting
   }
 
   ofRegion(regionId: RegionId): KvError | undefined {

@@ -19,7 +19,7 @@ const reasonOf = (cause: unknown): EngineErrorReason => {
 
 const advice: Partial<Record<EngineErrorReason, string>> = {
   corrupt: rejoinAdvice,
-  "disk-full": "free space on the disk or raise the size limit; this write was not applied",
+  "disk-full": "free space on the disk or raise the size limit",
   "read-only": "make the directory and its files writable for this user",
   locked: "another process has the file open for writing; stop it first"
 }

@@ -70,6 +70,7 @@ import type { StoreState } from "../state/StoreState.ts"
 import type { StoreMessage } from "../state/storeMessage.ts"
 import { gatherEntries } from "./gather.ts"
 import { onTick } from "./tick.ts"
+import { writeOrWait } from "./writeOrWait.ts"
 
 /** Runs until the mailbox is closed. Fails if the engine or the log fails. `rejectOpenRequests` must follow. */
 export const runLoop = Effect.fnUntraced(function* (store: StoreState): Effect.fn.Return<void, EngineError> {
@@ -127,7 +128,7 @@ const runPass = (store: StoreState): Effect.Effect<void, EngineError> => {
   if (groups.length === 0) return applyCommitted(store, touched, readies, store.nowMs)
   store.counters.logAppends++
   const appendMs = store.readDurationsMs()
-  return Effect.flatMap(store.services.raftLog.append(groups), () => {
+  return Effect.flatMap(writeOrWait(store, store.services.raftLog.append(groups)), () => {
     const appendedMs = store.readDurationsMs()
     if (store.timesWrites) store.health.onAppend(appendMs, appendedMs, bytesOf(groups))
     if (!isProbe) run.hasAppended = true
@@ -167,7 +168,8 @@ const applyCommitted = (
   if (pass.batch.length === 0) return endPass(store, touched, pass, startedMs)
   store.counters.engineWrites++
   const writeMs = store.readDurationsMs()
-  return Effect.flatMap(store.engine.write(pass.batch, { sync: pass.sync }), () => {
+  const again = () => store.engine.write(pass.batch.again(), { sync: pass.sync })
+  return Effect.flatMap(writeOrWait(store, store.engine.write(pass.batch, { sync: pass.sync }), again), () => {
     const writtenMs = store.readDurationsMs()
     store.health.onEngineWrite(writtenMs - writeMs)
     store.durations?.applyLog.observe(writtenMs - startedMs)
@@ -415,7 +417,8 @@ const hasToCleanUp = (store: StoreState): boolean =>
   store.recoveriesDue.length > 0
 
 const cleanUp = Effect.fnUntraced(function* (store: StoreState) {
-  if (store.logDestroys.length > 0) yield* store.services.raftLog.destroy(store.logDestroys.splice(0))
+  if (store.logDestroys.length > 0)
+    yield* writeOrWait(store, store.services.raftLog.destroy(store.logDestroys.splice(0)))
   for (const scope of store.viewsToClose.splice(0)) yield* Scope.close(scope, Exit.void)
   for (const due of store.hashesDue.splice(0)) yield* snapshotForHash(store, due)
   // A recovery that fails stays in the list, and `rejectOpenRequests` answers it.
