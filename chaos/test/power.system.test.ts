@@ -19,6 +19,10 @@ for (const scenario of [
   })
 }
 
+tracedTest("a salvage that reports nothing has every acknowledged write", async () => {
+  expect(await play("salvage/sample", { ...options, states: 20 })).toEqual({ errors: [], failedStates: 0, states: 2 })
+})
+
 for (const scenario of ["control/sqlite-off", "control/no-syncs"]) {
   tracedTest(`${scenario} loses acknowledged writes, and the check finds that`, async () => {
     const { errors, failedStates } = await play(scenario, options)

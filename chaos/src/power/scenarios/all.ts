@@ -3,6 +3,7 @@ import { cluster } from "./cluster.ts"
 import { controls } from "./controls.ts"
 import { embedded, shrinking } from "./embedded.ts"
 import type { Scenario, Scenarios } from "./Scenario.ts"
+import { salvaged } from "./salvaged.ts"
 import { tinyLimits } from "./tinyLimits.ts"
 
 const groups: Readonly<Record<string, Scenarios>> = {
@@ -10,7 +11,8 @@ const groups: Readonly<Record<string, Scenarios>> = {
   sqlite: { ...embedded("sqlite"), ...cluster("sqlite"), ...tinyLimits("sqlite") },
   rocksdb: { ...embedded("rocksdb"), ...cluster("rocksdb"), ...tinyLimits("rocksdb") },
   shrink: shrinking,
-  backup: backups
+  backup: backups,
+  salvage: salvaged
 }
 
 /** Each has the form `group/name`. */

@@ -44,7 +44,7 @@ export const salvage = Command.make(
   })
 ).pipe(
   Command.withDescription(
-    "Copy all readable data of the stopped database or single node at --data into a new directory, and list what is lost. The exit code is 4 if anything is lost or doubtful"
+    "Copy all readable data of the stopped database or single node at --data into a new directory, and list what is lost. The exit code is 4 if anything is lost or doubtful, and otherwise 1 if a part could not be verified"
   ),
   Command.withExamples([
     {

@@ -22,7 +22,11 @@ export const runSalvage = Effect.fnUntraced(function* (
   )
   const notes = [...copied.notes, ...(ofCollections.length > 0 ? yield* repairIndexes(stage.path, ofCollections) : [])]
   const losses = found.map(describeLoss)
-  const unverified = userLosses(copied.unverified).map((range) => ({ ...describeLoss(range), type: "unverified" }))
+  const cause = copied.unverifiedRecords
+  const unverified = [
+    ...userLosses(copied.unverified).map(describeLoss),
+    ...(cause === undefined ? [] : [{ what: "the names of keyspaces and the keys of etcd's API", cause }])
+  ].map((part) => ({ ...part, type: "unverified" }))
   const lines = [...new Set([...losses, ...unverified].map(({ cause, type, what }) => `${type}: ${what} (${cause})`))]
   // Print the losses before publishing, so that the salvaged database never appears without its losses having been
   // reported.
@@ -31,6 +35,10 @@ export const runSalvage = Effect.fnUntraced(function* (
   )
   yield* stage.publish
   if (lines.length === 0) return
+  if (losses.length === 0) {
+    const message = `${target} has all that was readable, but the salvage cannot tell whether the unverified parts are complete`
+    return yield* new CtlError({ message })
+  }
   const lost = losses.filter(({ type }) => type === "lost").length
   const message = [
     `${target} has all that was readable. Lost keys: ${lost}, doubtful ranges: ${losses.length - lost}`,

@@ -1,12 +1,13 @@
 /** Finds, locks and opens the stores of a damaged directory. Nothing here writes to it. */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
-import { readStoreIdent } from "@reefkv/core/internal/salvage"
-import type { ColumnFamily } from "@reefkv/engine"
+import { readStoreIdent, replayAlone } from "@reefkv/core/internal/salvage"
+import type { ColumnFamily, WriteOp } from "@reefkv/engine"
 import { readMarkerFile } from "@reefkv/engine/internal"
 import {
   lockForReading,
   lockMarkerForReading,
+  logRemains,
   type Mismatch,
   type Remains,
   readOps,
@@ -21,7 +22,7 @@ import { changeFiles } from "../directory/fileErrors.ts"
 import { hasStage } from "../directory/staging.ts"
 import { load } from "../engines/builtIn.ts"
 
-/** The contents of a small column family, held in memory, with its journal applied. */
+/** The contents of a small column family, held in memory, with its journal and unapplied writes replayed. */
 export interface Records {
   /** The rows, indexed by their key as a string. */
   readonly rows: ReadonlyMap<string, readonly [key: Uint8Array, value: Uint8Array]>
@@ -32,20 +33,26 @@ export interface Records {
 
 export interface SourceStore {
   readonly remains: Remains
-  readonly logFolder: string
+  /** Reads the Raft log, and returns the writes that the store has not applied. */
+  readonly replay: () => ReturnType<typeof replayAlone>
   readonly apiVersion: ApiVersion
   readonly isEmbedded: boolean
-  readonly wasClosed: boolean
   /** The raft family, as it was before the first gap of the journal. */
   readonly records: Records
   readonly scheduler: Records
+  /** True if the scheduler's Raft log may have had writes that `scheduler` lacks. */
+  readonly isSchedulerBehind: boolean
 }
 
 export const refusal = (message: string): KvError => new KvError({ reason: "refused", message })
 
 export const isVersioned = (key: Uint8Array): boolean => isMemcomparable(key.subarray(0, -TIMESTAMP_BYTES))
 
-const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Records => {
+const readRecords = (
+  { batches, doubt, read }: Remains,
+  cf: ColumnFamily,
+  ofLog: ReadonlyArray<WriteOp> = []
+): Records => {
   const rows = new Map<string, readonly [Uint8Array, Uint8Array]>()
   let isWhole = doubt === undefined && batches.afterGap.length === 0 && !batches.isEndUnreadable
   let isOutdated = false
@@ -56,14 +63,13 @@ const readRecords = ({ batches, doubt, read }: Remains, cf: ColumnFamily): Recor
     if (found.type === "row") rows.set(mapKey(found.key), [found.key, found.value])
     else isWhole = false
   }
-  for (const batch of batches.next) {
-    for (const op of readOps(batch).filter((one) => one.cf === cf)) {
-      if (op.type === "put") rows.set(mapKey(op.key), [op.key, op.value])
-      else if (op.type === "delete") rows.delete(mapKey(op.key))
-      else {
-        const end = op.type === "deleteRange" ? op.end : EMPTY
-        for (const [name, [key]] of rows) if (keyInRange(key, op.start, end)) rows.delete(name)
-      }
+  const isOwn = (op: WriteOp) => op.cf === cf
+  for (const op of [...batches.next.flatMap((batch) => readOps(batch).filter(isOwn)), ...ofLog.filter(isOwn)]) {
+    if (op.type === "put") rows.set(mapKey(op.key), [op.key, op.value])
+    else if (op.type === "delete") rows.delete(mapKey(op.key))
+    else {
+      const end = op.type === "deleteRange" ? op.end : EMPTY
+      for (const [name, [key]] of rows) if (keyInRange(key, op.start, end)) rows.delete(name)
     }
   }
   return { rows, isWhole: isWhole && !isOutdated, isOutdated }
@@ -116,9 +122,15 @@ const openRemains = Effect.fnUntraced(function* (folder: string) {
   return yield* holding(() => rocksdbRemains(binding, folder), close)
 })
 
+const replayLog = (folder: string, { rows }: Records) => {
+  const logFolder = isRocksdb(folder) ? join(folder, "raft") : folder
+  return replayAlone(rows.values(), logRemains(logFolder), isClosed(folder) && isClosed(logFolder))
+}
+
 const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: ApiVersion | undefined) {
   const remains = yield* openRemains(folder)
-  const scheduler = yield* openRemains(join(folder, "../scheduler"))
+  const schedulerFolder = join(folder, "../scheduler")
+  const scheduler = yield* openRemains(schedulerFolder)
   return yield* changeFiles(`cannot salvage ${folder}`, (): SourceStore => {
     const records = readRecords(remains, "raft")
     // The store is embedded if its scheduler has no Raft log, because the scheduler of a node has one.
@@ -131,16 +143,15 @@ const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: Api
       givenVersion ??
       (isEmbedded ? embeddedVersionOf(remains) : undefined)
     if (apiVersion === undefined) throw new Error("the record of its API version is lost; give --api-version")
-    const logFolder = isRocksdb(folder) ? join(folder, "raft") : folder
-    const wasClosed = isClosed(folder) && isClosed(logFolder)
+    const ofScheduler = isEmbedded ? undefined : replayLog(schedulerFolder, readRecords(scheduler, "raft"))
     return {
       remains,
-      logFolder,
+      replay: () => replayLog(folder, records),
       apiVersion,
       isEmbedded,
-      wasClosed,
       records,
-      scheduler: readRecords(scheduler, "default")
+      scheduler: readRecords(scheduler, "default", ofScheduler?.writes),
+      isSchedulerBehind: ofScheduler !== undefined && ofScheduler.incomplete.length > 0
     }
   })
 })

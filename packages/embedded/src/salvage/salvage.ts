@@ -4,15 +4,15 @@
  * 1. the rows of the engine
  * 2. the batches of the engine's journal
  * 3. the entries of the Raft log that were not applied
- * 4. the scheduler's records and time
+ * 4. the scheduler's records and time, with its own journal and Raft log
  *
- * The writes of a damaged journal batch are recovered from the Raft log, unless the log was truncated since.
+ * The writes of a damaged journal batch are recovered from the Raft log, unless the log was truncated since. An
+ * acknowledged write is in the copy, or the result lists it under `losses`, `unverified` or `unverifiedRecords`.
  */
 import { existsSync, realpathSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
-import { replayAlone } from "@reefkv/core/internal/salvage"
 import { rawFamilies } from "@reefkv/engine"
-import { BulkLoad, type LoadedFamilies, logRemains, readOps } from "@reefkv/engine-sqlite/internal/salvage"
+import { BulkLoad, type LoadedFamilies, readOps } from "@reefkv/engine-sqlite/internal/salvage"
 import { type ApiVersion, composeTimestamp, KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { historyStartName } from "@reefkv/wire/internal"
 import { BigInt as BigInts, Effect, Exit } from "effect"
@@ -56,7 +56,7 @@ const fill = Effect.fnUntraced(function* <A>(folder: string, work: (to: LoadedFa
 }, Effect.scoped)
 
 function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Copy> {
-  const { apiVersion, isEmbedded, logFolder, records, remains, scheduler, wasClosed } = store
+  const { apiVersion, isEmbedded, records, remains, scheduler } = store
   const copy = new Copy(apiVersion, to)
   let bytes = 0
   for (const cf of ["default", "write", "lock", ...(apiVersion === "DUAL" ? rawFamilies : [])] as const) {
@@ -70,7 +70,7 @@ function* copyStore(store: SourceStore, to: LoadedFamilies): Generator<void, Cop
   }
   for (const batch of [...remains.batches.next, ...remains.batches.afterGap])
     for (const op of readOps(batch)) copy.apply(op)
-  const { incomplete, needsOtherStores, writes } = replayAlone(records.rows.values(), logRemains(logFolder), wasClosed)
+  const { incomplete, needsOtherStores, writes } = store.replay()
   for (const write of writes) copy.apply(write)
   for (const range of incomplete) copy.doubt("recent writes may be missing from the journals and the Raft log", range)
   if (remains.doubt !== undefined) copy.doubt(remains.doubt)
@@ -102,14 +102,14 @@ const raiseTime = Effect.fnUntraced(function* (directory: string, above: bigint)
   return yield* loader.timestamp
 }, Effect.scoped)
 
-const notesOn = ({ apiVersion, isEmbedded, scheduler }: SourceStore): ReadonlyArray<string> => [
-  ...(isEmbedded || apiVersion === "V2" ? [] : [`The API version changes from ${apiVersion.toLowerCase()} to v2.`]),
-  ...(isEmbedded || scheduler.isWhole
-    ? []
-    : [
-        "The scheduler's folder is absent or damaged, so the names of keyspaces and the keys of etcd's API are not copied."
-      ])
-]
+const notesOn = ({ apiVersion, isEmbedded }: SourceStore): ReadonlyArray<string> =>
+  isEmbedded || apiVersion === "V2" ? [] : [`The API version changes from ${apiVersion.toLowerCase()} to v2.`]
+
+/** The reason why the copy may lack names of keyspaces or keys of etcd's API, which only a node has. */
+const doubtOfRecords = ({ isEmbedded, isSchedulerBehind, scheduler }: SourceStore): string | undefined => {
+  if (!isEmbedded && !scheduler.isWhole) return "the scheduler's folder is absent or damaged, so they are not copied"
+  return isSchedulerBehind ? "recent changes may be missing from the scheduler's journals and Raft log" : undefined
+}
 
 const realPath = (path: string): string =>
   existsSync(path) || dirname(path) === path ? realpathSync(path) : join(realPath(dirname(path)), basename(path))
@@ -158,6 +158,7 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
     stage,
     losses: copies.flatMap(({ losses }) => losses),
     unverified: copies.flatMap(({ unverified }) => unverified),
+    unverifiedRecords: stores.map(doubtOfRecords).find((doubt) => doubt !== undefined),
     notes: stores.flatMap(notesOn)
   }
 })

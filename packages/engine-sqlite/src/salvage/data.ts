@@ -131,14 +131,16 @@ export const sqliteRemains = (directory: string): Remains => {
     const lastBatch = infoNumber(pages, roots, "last_batch")
     // Check that the digests are current. Outdated digests would confirm rows that are outdated too.
     const areDigestsOld = digests.lastBatch !== undefined && digests.lastBatch < lastBatch
+    const batches = batchesAfter(path, Math.max(lastBatch, digests.lastBatch ?? 0))
+    const isPartlyFlushed = infoNumber(pages, roots, "needed_batch") > batches.last
     return {
       read: (cf, onMismatch) => readFamily(pages, roots, digests, cf, onMismatch),
-      batches: batchesAfter(path, Math.max(lastBatch, digests.lastBatch ?? 0)),
-      doubt: pages.isLogDamaged
-        ? "data.db-wal is damaged"
-        : areDigestsOld
-          ? "the disk has lost a write to the digests of data.db"
-          : undefined,
+      batches,
+      doubt: [
+        pages.isLogDamaged && "data.db-wal is damaged",
+        areDigestsOld && "the disk has lost a write to the digests of data.db",
+        isPartlyFlushed && "data.db has only a part of a flush, and the journal lacks the rest"
+      ].find((doubt) => doubt !== false),
       close: () => pages.close()
     }
   } catch (cause) {

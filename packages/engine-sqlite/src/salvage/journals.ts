@@ -43,6 +43,8 @@ export const intactRecords = (path: string, journal: RecordFormat) => {
 export interface Batches {
   /** The batches that continue the engine's files without a gap. */
   readonly next: ReadonlyArray<Uint8Array>
+  /** The number of the last batch that the engine's files and `next` contain. */
+  readonly last: number
   readonly afterGap: ReadonlyArray<Uint8Array>
   /** The newest batches may be in sectors that the disk cannot read. */
   readonly isEndUnreadable: boolean
@@ -55,8 +57,9 @@ export interface Batches {
 export const batchesAfter = (path: string, lastBatch: number): Batches => {
   const { isEndUnreadable, records } = intactRecords(path, format)
   const first = records.findIndex(({ number }) => number > lastBatch)
-  if (first < 0) return { next: [], afterGap: [], isEndUnreadable }
+  if (first < 0) return { next: [], last: lastBatch, afterGap: [], isEndUnreadable }
   const isInRun = (at: number) => records[at]?.number === lastBatch + 1 + at - first
   const contents = (keep: (at: number) => boolean) => records.filter((_, at) => keep(at)).map(({ content }) => content)
-  return { next: contents(isInRun), afterGap: contents((at) => at >= first && !isInRun(at)), isEndUnreadable }
+  const last = records.findLast((_, at) => isInRun(at))?.number ?? lastBatch
+  return { next: contents(isInRun), last, afterGap: contents((at) => at >= first && !isInRun(at)), isEndUnreadable }
 }

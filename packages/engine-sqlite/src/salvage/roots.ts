@@ -33,6 +33,17 @@ const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
   }
 }
 
+/** The types of the pages of a table with row ids, and of all other B-trees. */
+const [rowIdTypes, keyTypes] = [new Set([5, 13]), new Set([2, 10])]
+
+/** The roots of a file of release 0.1 after a VACUUM: its migration has moved `cf_default` behind `cf_raft`. */
+const asMigrated = (layout: Roots): Roots => {
+  const first = layout.get("table cf_default")
+  if (first === undefined) return layout
+  const order = ["table cf_lock", "table cf_write", "table cf_raft", "table cf_default", "index cf_default"]
+  return new Map([...layout, ...order.map((name, i) => [name, first + i] as const)])
+}
+
 /** The root pages, by names such as `table cf_write` and `index cf_default`. */
 export type Roots = ReadonlyMap<string, number>
 
@@ -52,9 +63,14 @@ export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => 
       (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
       found.filter((other) => other[0] === name || other[1] === page).length === 1
   )
+  const hasType = (page: number | undefined, types: ReadonlySet<number>) => types.has(pages.read(page ?? 0)[0]!)
   const fits = (layout: Roots) =>
-    pages.roots === layout.size && valid.every(([name, page]) => layout.get(name) === page)
-  const roots = layouts.find(fits) ?? new Map(valid)
+    pages.roots === layout.size &&
+    valid.every(([name, page]) => layout.get(name) === page) &&
+    // Without the schema, only the types of the root pages tell the two orders apart.
+    !hasType(layout.get("table cf_default"), keyTypes) &&
+    !hasType(layout.get("table cf_write"), rowIdTypes)
+  const roots = [...layouts, ...layouts.map(asMigrated)].find(fits) ?? new Map(valid)
   // The version has no checksum, so the list of migrations must confirm it.
   const version = pages.read(1).readUInt32BE(userVersionAt)
   const isConfirmed = rowsOf(roots.get("table __drizzle_migrations")).length === version

@@ -7,6 +7,7 @@ import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { pageBytes } from "../../src/contract/options.ts"
+import { countCommit } from "../../src/file/commitCounter.ts"
 import { makeSqliteStore } from "../../src/index.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { Pages } from "../../src/salvage/Pages.ts"
@@ -52,6 +53,33 @@ test("an unreadable frame at the end of the write-ahead log is not taken for an 
       const pages = new Pages(copy)
       pages.close()
       expect(pages.isLogDamaged).toBe(true)
+    })
+  ))
+
+test("a write-ahead log that ends before its file is reported, and hides none of the file's pages", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* temporaryDirectory
+      yield* Effect.scoped(makeSqliteStore({ directory }))
+      const path = join(directory, "data.db")
+      const db = new Database(path)
+      const logs = ["older", "newer"].map((text) => {
+        db.prepare("INSERT OR REPLACE INTO cf_lock VALUES (x'01', 0, ?)").run(Buffer.from(text))
+        countCommit(db)
+        return readFileSync(`${path}-wal`)
+      })
+      const root = db.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'cf_lock'").pluck().get()
+      db.close()
+      const found = logs.map((log) => {
+        writeFileSync(`${path}-wal`, log)
+        const pages = new Pages(path)
+        using _ = { [Symbol.dispose]: () => pages.close() }
+        return [pages.isLogDamaged, pages.read(root).includes("newer")]
+      })
+      expect(found).toEqual([
+        [true, true],
+        [false, true]
+      ])
     })
   ))
 

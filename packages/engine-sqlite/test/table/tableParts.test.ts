@@ -9,6 +9,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../../src/index.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
+import { sqliteRemains } from "../../src/salvage/data.ts"
 import { clearLimits, MemTableWriter } from "../../src/worker/MemTableWriter.ts"
 import { newPath, temporaryDirectory } from "../temporary.ts"
 
@@ -69,6 +70,27 @@ test("after a crash between two parts the journal has the rest, and without it t
 
       truncateSync(join(cut, "data.journal1"), 1_000)
       expect(yield* failureReason(Effect.scoped(open(cut)))).toBe("corrupt")
+    })
+  ))
+
+test("a salvage doubts a partial flush whose journal is lost, and finds no applied index of that flush", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const [directory, image] = [yield* newPath, yield* newPath]
+      const engine = yield* open(directory)
+      const batch = new WriteBatch().put("raft", bytes(1), bytes(1))
+      for (let i = 0; i < keys; i++) batch.put("raw", bytes(i), new Uint8Array(100_000))
+      yield* engine.write(batch, { sync: false })
+      afterFirstPart(() => copyRunningStore(directory, image))
+      yield* engine.flush
+      const found = () => {
+        const { close, doubt, read } = sqliteRemains(image)
+        using _ = { [Symbol.dispose]: close }
+        return { doubt, records: [...read("raft")] }
+      }
+      expect(found()).toEqual({ doubt: undefined, records: [] })
+      for (const side of [0, 1]) truncateSync(join(image, `data.journal${side}`))
+      expect(found()).toEqual({ doubt: expect.stringContaining("a part of a flush"), records: [] })
     })
   ))
 

@@ -3,11 +3,13 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { open } from "@reefkv/client"
 import { directoryBytes } from "@reefkv/process/testing"
+import { connect } from "../../../engine-sqlite/src/file/connection.ts"
+import { vacuum } from "../../../engine-sqlite/src/file/fileSpace.ts"
 import * as reefkv from "../../src/index.ts"
 import { archivesOf, hasTransactions, pairsIn, unpack } from "../releases/archives.ts"
 import { expectAged } from "../releases/expectAged.ts"
 import { centurySeconds, rawPairs, txnPairs } from "../releases/sample.ts"
-import { salvage } from "./support.ts"
+import { changeFile, salvage } from "./support.ts"
 
 test.each(archivesOf("embedded"))("a salvage of %s has all keys and TTLs", async (archive) => {
   using files = await unpack(archive)
@@ -19,6 +21,21 @@ test.each(archivesOf("embedded"))("a salvage of %s has all keys and TTLs", async
   expect(await pairsIn(kv)).toEqual(rawPairs)
   expect(await pairsIn(kv.snapshot())).toEqual(hasTransactions(archive) ? txnPairs : [])
   expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
+})
+
+test("a salvage finds the tables of a migrated file of release 0.1 that has lost its schema", async () => {
+  using files = await unpack("306224a8/embedded-closed")
+  const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
+  await (await open(source)).close()
+  const path = join(source, "store/data.db")
+  const db = connect(path, { cacheBytes: 65_536, readonly: false })
+  vacuum(db)
+  const schemaPages = db.prepare("SELECT pageno FROM dbstat WHERE name = 'sqlite_schema'").pluck().all()
+  db.close()
+  changeFile(path, (bytes) => schemaPages.reduce((_, page) => bytes.fill(0, (page - 1) * 4_096, page * 4_096), bytes))
+  expect(await salvage(source, target)).toEqual({ losses: [], notes: [] })
+  await using kv = await open(target)
+  expect(await pairsIn(kv)).toEqual(rawPairs)
 })
 
 test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and queues", async (archive) => {
