@@ -99,7 +99,7 @@ export class Damage {
     this.report(this.stopped.message, { isDamage: code === "damaged" })
   }
 
-  /** The store waits for disk space or descriptors, or has stopped waiting. New calls get the reason meanwhile. */
+  /** The store waits for disk space, or has stopped waiting. New calls get the reason meanwhile. */
   readonly onWriteWait = (error: EngineError | undefined): boolean => {
     const message = `the store waits until it can write: ${error?.message}`
     this.waiting = error && new KvError({ reason: "unavailable", message })

@@ -1,4 +1,4 @@
-/** An embedded store outlasts a full disk and a shortage of descriptors. */
+/** An embedded store outlasts a full disk. */
 import { expect, spyOn, test } from "bun:test"
 import { open } from "../../../client/src/index.ts"
 import { Journal } from "../../../engine-sqlite/src/journal/Journal.ts"
@@ -16,8 +16,7 @@ const failAppends = (journal: typeof Journal | typeof LogJournal, code: string) 
 test.each([
   ["the data", "ENOSPC", "sqlite", Journal],
   ["the data", "ENOSPC", "rocksdb", Journal],
-  ["the Raft log", "ENOSPC", "sqlite", LogJournal],
-  ["the Raft log", "EMFILE", "sqlite", LogJournal]
+  ["the Raft log", "ENOSPC", "sqlite", LogJournal]
 ])("the store continues after writes to %s have failed with %s on %s", async (_, code, engine, journal) => {
   using files = scratch()
   const [warnings, damages] = [[], []]

@@ -155,7 +155,11 @@ export class FileSwap {
 
   private onFailed(cause: unknown): EngineError {
     const { file, health, path } = this.parts
-    const error = toEngineError(cause, "replacing data.db by a smaller copy", path)
+    const found = toEngineError(cause, "replacing data.db by a smaller copy", path)
+    // The reason "disk-full" would promise that writes work again when there is space.
+    const isFinal = found.reason === "disk-full" && !file().opened.db.open
+    const message = `${found.message}; then start the store again`
+    const error = isFinal ? new EngineError({ reason: "io", message, path, cause }) : found
     // After a failed sync it is not known which of the two files a power loss would leave.
     if (isSyncFailure(cause) || !file().opened.db.open) health.failure ??= error
     if (!file().opened.db.open) health.reopenFailure ??= error

@@ -1,7 +1,4 @@
-/**
- * Lets a store wait for disk space or file descriptors instead of stopping. An embedded store needs this, because no
- * supervisor restarts it.
- */
+/** Lets a store wait for disk space instead of stopping. An embedded store has no supervisor that restarts it. */
 import type { EngineError } from "@reefkv/engine"
 import { Context } from "effect"
 
@@ -11,7 +8,7 @@ import { Context } from "effect"
  */
 export type OnWriteWait = (error: EngineError | undefined) => boolean
 
-/** By default the store stops. To wait, its engine and its log must accept writes again after such an error. */
+/** By default the store stops. To wait, its engine and its log must accept writes again after "disk-full". */
 export const WriteWait = Context.Reference<OnWriteWait | undefined>("@reefkv/core/WriteWait", {
   defaultValue: () => undefined
 })
