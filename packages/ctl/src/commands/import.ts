@@ -54,6 +54,8 @@ export const importLines = Command.make(
       "--format": flags.format,
       "--definition": flags.definition,
       "--from-line": flags.fromLine,
+      "--from-row": flags.fromRow,
+      "--null": flags.nullMarker,
       "--key-fields": flags.keyFields,
       "--type": flags.type.length > 0,
       "--decimal": flags.decimal,
@@ -162,7 +164,7 @@ export const importLines = Command.make(
   }, Effect.scoped)
 ).pipe(
   Command.withDescription(
-    "Store the keys of a file that `export` or `scan --json` has written, or the rows of a collection from JSON lines or CSV"
+    "Store the keys of a file that `export` or `scan --json` has written, or the rows of a collection from JSON lines, a JSON array or CSV"
   ),
   Command.withExamples([
     {

@@ -14,7 +14,14 @@ import { countFlag, switchFlag } from "../flags.ts"
 import { noteWrite } from "../noteWrite.ts"
 import { print } from "../root.ts"
 import { BadInput } from "../transfer/FileRow.ts"
-import { type CellType, cellTypes, type DateOrder, dateOrders, type ImportProgress } from "../transfer/options.ts"
+import {
+  type CellType,
+  cellTypes,
+  type DateOrder,
+  dateOrders,
+  type ImportProgress,
+  noNullMarker
+} from "../transfer/options.ts"
 import { refuseGiven, usageError } from "../unusedFlags.ts"
 import { type CollectionFlags, failureOf, formatOf, openRowStore } from "./common.ts"
 import { progressInScope } from "./progressInScope.ts"
@@ -26,6 +33,10 @@ export const rowFlags = {
   ),
   fromLine: countFlag("from-line", 1).pipe(
     Flag.withDescription("Skip the rows that begin before this line, to continue an import that has stopped"),
+    Flag.optional
+  ),
+  fromRow: countFlag("from-row", 1).pipe(
+    Flag.withDescription("Skip the rows of a JSON array before this one, to continue an import that has stopped"),
     Flag.optional
   ),
   keyFields: textFlag("key-fields").pipe(
@@ -48,7 +59,13 @@ export const rowFlags = {
   ),
   headerLine: countFlag("header-line", 1).pipe(
     Flag.withDescription(
-      "The line of a CSV file that names the columns. The lines above it, such as a title, are skipped"
+      "The line of a CSV file that names the columns. The lines above it are skipped. The default is the first line, or the only line below a title that can be the header"
+    ),
+    Flag.optional
+  ),
+  nullMarker: textFlag("null").pipe(
+    Flag.withDescription(
+      `The text of a CSV cell that stands for a missing value, such as NULL. With ${noNullMarker}, only empty cells are missing values`
     ),
     Flag.optional
   ),
@@ -63,6 +80,8 @@ interface ImportFlags extends CollectionFlags {
   readonly overwrite: boolean
   readonly ignoreUnknown: boolean
   readonly fromLine: Option.Option<number>
+  readonly fromRow: Option.Option<number>
+  readonly nullMarker: Option.Option<string>
   readonly keyFields: Option.Option<string>
   readonly type: ReadonlyArray<string>
   readonly decimal: Option.Option<"point" | "comma">
@@ -96,10 +115,10 @@ const openInput = Effect.fnUntraced(function* (file: string | undefined) {
   return { stream: handle.createReadStream() as Readable, size }
 })
 
-const stateText = ({ nextLine, stored }: ImportProgress, how: string): string =>
+const stateText = ({ nextLine, stored, unit }: ImportProgress, how: string): string =>
   stored === 0
     ? "No row was stored"
-    : `${plural(stored, "row")} before line ${nextLine} ${stored === 1 ? "is" : "are"} stored. ${how} with --from-line ${nextLine}`
+    : `${plural(stored, "row")} before ${unit} ${nextLine} ${stored === 1 ? "is" : "are"} stored. ${how} with --from-${unit} ${nextLine}`
 
 const swappedText = ({ nextLine }: ImportProgress, order: DateOrder): string =>
   `The stored rows before line ${nextLine} may have day and month swapped. ` +
@@ -115,7 +134,8 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
       "--type": flags.type.length > 0,
       "--decimal": flags.decimal,
       "--date-order": flags.dateOrder,
-      "--header-line": flags.headerLine
+      "--header-line": flags.headerLine,
+      "--null": flags.nullMarker
     })
   const types = yield* typesOf(flags.type)
   const { size, stream } = yield* openInput(file)
@@ -133,7 +153,8 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
     }
   }
   const fromLine = Option.getOrElse(flags.fromLine, () => 1)
-  let state: ImportProgress = { stored: 0, expired: 0, nextLine: fromLine }
+  let state: ImportProgress = { stored: 0, expired: 0, nextLine: fromLine, unit: "line" }
+  let titleNote: string | undefined
   const importing = importRows(rowStore, chunks(), {
     collection,
     format,
@@ -150,7 +171,12 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
     ignoreUnknown: flags.ignoreUnknown,
     overwrite: flags.overwrite,
     fromLine,
+    fromRow: Option.getOrUndefined(flags.fromRow),
+    nullMarker: Option.getOrUndefined(flags.nullMarker),
     signal: stopping.signal,
+    onTitle: (line) => {
+      titleNote = `note: the header is in line ${line}, and the title above it was skipped`
+    },
     onProgress: (now) => {
       state = now
       if (size === 0) progress?.count(plural(now.stored, "row"))
@@ -159,13 +185,15 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
   })
   const failure = (error: unknown) => {
     const line =
-      Predicate.hasProperty(error, "fileLine") && error.fileLine !== undefined ? `, line ${error.fileLine}` : ""
+      Predicate.hasProperty(error, "fileLine") && error.fileLine !== undefined
+        ? `, ${state.unit} ${error.fileLine}`
+        : ""
     // With --from-line, an earlier run may have stored rows.
     const otherOrder =
       error instanceof BadInput && (state.stored > 0 || fromLine > 1) ? error.otherDateOrder : undefined
     const done =
       error instanceof KvError && error.reason === "undetermined"
-        ? `The rows before line ${state.nextLine} are stored, and later ones may be. Continue with --from-line ${state.nextLine} --overwrite`
+        ? `The rows before ${state.unit} ${state.nextLine} are stored, and later ones may be. Continue with --from-${state.unit} ${state.nextLine} --overwrite`
         : otherOrder !== undefined
           ? swappedText(state, otherOrder)
           : stateText(state, error instanceof KvError ? "Continue" : "Correct that, and continue")
@@ -183,6 +211,7 @@ export const importCollection = Effect.fnUntraced(function* (collection: string,
     )
   )
   progress?.end()
+  if (titleNote !== undefined) yield* Console.error(titleNote)
   const { expired, stored } = state
   const leftOut = expired === 0 ? "" : `, ${expired.toLocaleString("en")} left out because they have expired`
   yield* print({ stored, expired }, () => `${plural(stored, "row")} stored${leftOut}`)

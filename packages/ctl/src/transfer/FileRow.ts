@@ -1,4 +1,4 @@
-/** The types and errors that the JSON Lines and CSV readers pass to an import. */
+/** The types and errors that the readers of JSON and CSV pass to an import. */
 
 import type { AnyCollection } from "@reefkv/database/internal/rows"
 import type { KeyPart } from "@reefkv/format"
@@ -44,10 +44,23 @@ export interface FileRow {
   readonly digests?: unknown
   /** Whether the row was edited after the export. Undefined if the file has no digest for the row; see rowDigest.ts. */
   readonly isEdited?: boolean
+  /** True for the only entry in the export of an empty collection. It carries `lastId` and `shape`, and is not stored. */
+  readonly isPlaceholder?: boolean
 }
 
+export const placeholder: FileRow = {
+  key: undefined,
+  value: undefined,
+  expiresMs: Number.POSITIVE_INFINITY,
+  version: undefined,
+  isPlaceholder: true
+}
+
+/** The limit on the text of a row in CSV or in a JSON array. It leaves room for the escapes and tags of a large value. */
+export const rowTextMax = 64 * 2 ** 20
+
 export interface Entry {
-  /** The line on which the row begins, from 1. */
+  /** The line on which the row begins, or its number in a JSON array. Both count from 1. */
   readonly line: number
   readonly chars: number
   /** Parses the row, and throws if it is invalid. Parsing is lazy so that skipped rows need not be parsed. */

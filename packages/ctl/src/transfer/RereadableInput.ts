@@ -15,9 +15,14 @@ export class RereadableInput {
     this.source = chunks[Symbol.asyncIterator]()
   }
 
+  /** Reads the start of the input, and waits for it as long as necessary. Call it only before `all`. */
+  peek(): AsyncGenerator<Uint8Array> {
+    return this.keeping(() => this.source.next())
+  }
+
   /** Reads the whole input, once. A reader that stops early leaves the source open for `start`. */
   async *all(): AsyncGenerator<Uint8Array> {
-    yield* this.keeping(() => this.source.next())
+    yield* this.peek()
     for (let next = await this.source.next(); next.done !== true; next = await this.source.next()) yield next.value
   }
 

@@ -34,6 +34,8 @@ export interface ValueColumn {
   readonly isUnknown: boolean
   /** What an empty cell means. Undefined leaves the field out. */
   readonly empty: "" | null | undefined
+  /** What the marker of `--null` means. Undefined leaves the field out. */
+  readonly marked: null | undefined | "refused"
 }
 
 export interface Columns {
@@ -44,25 +46,32 @@ export interface Columns {
    * other file an apostrophe is data.
    */
   readonly textOf: (cell: string) => string
-  /** Undefined if the definition takes the key from the value. */
+  /** Undefined if the key is in the fields that the definition or the column `$export` names. */
   readonly key: ReadonlyArray<{ readonly at: number; readonly type: CellType }> | undefined
   readonly values: ReadonlyArray<ValueColumn>
 }
 
+/** With `keepsCase`, a name that differs from a field of the schema only in case is a field of its own. */
 export const columnsOf = async (
   header: ReadonlyArray<string>,
   to: Destination,
-  { ignoreUnknown, keyFields, types: given }: ImportOptions
+  { ignoreUnknown, keyFields, types: given }: ImportOptions,
+  { keepsCase = false } = {}
 ): Promise<Columns> => {
   const { definition } = to
   if (to.keyTypes === undefined) throw missingCollection(to.name)
   const outline = outlineIn(definition)
   const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
   const hasTypes = header.some((cell) => cell.trim() === own.export)
-  // Keep the names of an export that records types, because it can have a computed or unknown field that differs from a
-  // schema field only in case.
-  const spelled = (name: string): string => (hasTypes ? name : inSchemasCase(name, outline))
-  const all = header.map((cell) => spelled(textOf(cell).trim()))
+  const written = header.map((cell) => textOf(cell).trim())
+  const spelled = (name: string): string => {
+    const field = keepsCase ? name : inSchemasCase(name, outline)
+    // An export can have a computed or unknown field that differs from other fields only in case.
+    const hasTwin =
+      hasTypes && field !== name && written.some((one) => one !== name && inSchemasCase(one, outline) === field)
+    return hasTwin ? name : field
+  }
+  const all = written.map(spelled)
   const types = new Map(Array.from(given, ([name, type]) => [spelled(name), type]))
   const names = all.slice(0, all.findLastIndex((name) => name !== "") + 1)
   const twice = names.find((name, at) => name !== "" && names.indexOf(name) < at)
@@ -104,7 +113,8 @@ export const columnsOf = async (
         isStated: types.has(name) || typeIn(known) === undefined,
         isTransformed: isConverted(outline) || (isConverted(known) && !keepsType(definition?.schema, field)),
         isUnknown: isUnknown || isIgnored,
-        empty: isOptional ? undefined : allows(known, null) ? null : type === "string" ? "" : undefined
+        empty: isOptional ? undefined : allows(known, null) ? null : type === "string" ? "" : undefined,
+        marked: allows(known, null) || (isAnything(known) && !isGenerated) ? null : isOptional ? undefined : "refused"
       }
     ]
   })
@@ -122,7 +132,7 @@ export const columnsOf = async (
     }
   }
   if (keyFields !== undefined) throw new BadInput(`--key-fields names ${shown(missing)}, and there is no such column`)
-  if (definition?.keyFields === undefined) throw missingKey()
+  if (definition?.keyFields === undefined && !hasTypes) throw missingKey()
   return { names, textOf, values, key: undefined }
 }
 
@@ -143,6 +153,9 @@ const inSchemasCase = (name: string, outline: Outline): string => {
 /** True if a valid value can lack the field, as with a record or a union in which only some variants have it. */
 const mayLack = (outline: Outline, field: string): boolean =>
   outline().some((option) => option.type === "object" && !option.fields.has(field))
+
+const isAnything = (outline: Outline): boolean =>
+  outline().some((option) => option.type === "any" && option.isDate !== true)
 
 const isUnlisted = (outline: Outline, field: string): boolean => !fieldsIn(outline).includes(field)
 

@@ -1,7 +1,8 @@
 /** Splits a CSV file into records of text, whichever delimiter and line ends a spreadsheet has chosen. */
+import { valueLimits } from "@reefkv/format"
 import { StrictDecoder } from "@reefkv/wire"
 import { CsvError, Parser } from "csv-parse"
-import { BadInput } from "./FileRow.ts"
+import { BadInput, rowTextMax } from "./FileRow.ts"
 
 export interface CsvRecord {
   /** The line on which the record begins. */
@@ -9,20 +10,22 @@ export interface CsvRecord {
   readonly lastLine: number
   readonly cells: ReadonlyArray<string>
   /**
-   * The positions of the cells written as `""`. Postgres writes an empty string that way, and NULL as an empty cell
-   * without quotes.
+   * The positions of the cells whose quotes mark them as text. Postgres writes an empty string as `""`, and NULL without
+   * quotes.
    */
-  readonly emptyTexts: ReadonlyArray<number>
+  readonly quoted: ReadonlyArray<number>
   readonly delimiter: string
   /** True if the header ends with CR or CRLF. Our own export never writes those line ends. */
   readonly hasOtherLineEnds: boolean
 }
 
 /**
- * The limit on a record, large enough for the largest row as text. Without a limit, an unclosed quote would consume the
- * rest of the file.
+ * The limit on a quoted cell with line breaks, which is what an unclosed quote makes of the rest of the file. It fits
+ * the longest text that a value can hold, even if every character is a doubled quote.
  */
-const recordBytesMax = 64 * 2 ** 20
+const openCellBytesMax = 2 * valueLimits.bytesMax
+/** The parser may wait for more input before it looks at this many characters at the end of a piece. */
+const lookaheadChars = 16
 /** The delimiter is found in the header, which must end within this number of characters. */
 const headerCharsMax = 2 ** 20
 
@@ -107,7 +110,7 @@ const strayQuote =
   'a cell that begins with a quote must be in quotes as a whole, with its own quotes doubled: "a 5"" disk"'
 const problems = new Map([
   ["CSV_QUOTE_NOT_CLOSED", "a quote is opened and never closed"],
-  ["CSV_MAX_RECORD_SIZE", `the row is longer than ${recordBytesMax / 2 ** 20} MiB, or a quote is never closed`]
+  ["CSV_MAX_RECORD_SIZE", `the row is longer than ${rowTextMax / 2 ** 20} MiB, or a quote is never closed`]
 ])
 
 /**
@@ -130,6 +133,28 @@ const quotedIn = (raw: string, cells: ReadonlyArray<string>, isSpaced: boolean):
 }
 
 /**
+ * Measures a quoted cell that spans many pieces of text. The parser limits only whole records, and takes several times
+ * that limit in memory before it gives up.
+ */
+class OpenCell {
+  /** A lower bound of the cell's size, or 0 if no cell is known to be open. */
+  bytes = 0
+  /** A quote at the end of the last piece, which may be the first half of a doubled quote. */
+  private lastQuote = ""
+
+  /** Call it after the parser has taken the piece. */
+  add(piece: string, hasEndedRecord: boolean): void {
+    // A line break that has ended no record is inside quotes.
+    const start = hasEndedRecord ? -1 : this.bytes > 0 ? 0 : piece.slice(0, -lookaheadChars).search(lineBreak)
+    const inside = start < 0 ? "" : this.lastQuote + piece.slice(start)
+    const unpaired = inside.replaceAll('""', "q")
+    const isOpen = start >= 0 && !unpaired.slice(0, -1).includes('"')
+    this.bytes = isOpen ? this.bytes + Buffer.byteLength(piece.slice(start)) : 0
+    this.lastQuote = isOpen && unpaired.endsWith('"') ? '"' : ""
+  }
+}
+
+/**
  * Returns a function that takes the next piece of text, or undefined at the end, and yields its records. On a parse
  * error it first yields the good records and then throws.
  */
@@ -147,7 +172,7 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
     raw: true,
     relax_quotes: true,
     relax_column_count: true,
-    max_record_size: recordBytesMax,
+    max_record_size: rowTextMax,
     // Collect the records here, because the stream drops its buffered records when an error occurs.
     on_record: (parsed: unknown) => {
       // The library's types do not reflect the `raw` option.
@@ -158,33 +183,42 @@ const makeSplitter = ({ delimiter, isSpaced = false, line: first }: Start) => {
       // Skip empty records, and the Ctrl-Z with which some Windows programs end a file.
       if (cells.some((cell) => cell.trim() !== "" && cell !== "\x1a")) {
         quotesAll ??= quoted.length === cells.length
-        const emptyTexts = quotesAll ? [] : quoted.filter((at) => cells[at] === "")
         hasOtherLineEnds ??= /\r\n?$/.test(raw)
-        records.push({ line, lastLine, cells, emptyTexts, delimiter, hasOtherLineEnds })
+        records.push({ line, lastLine, cells, quoted: quotesAll ? [] : quoted, delimiter, hasOtherLineEnds })
       }
       line = lastLine + 1
       return null
     }
   })
   const failing = new Promise<Error>((resolve) => parser.on("error", resolve))
+  const openCell = new OpenCell()
   return async function* (text: string | undefined): AsyncGenerator<CsvRecord> {
+    const lineBefore = line
     const failure = await new Promise<unknown>((resolve) =>
       text === undefined ? parser.end(resolve) : parser.write(text, resolve)
     )
     yield* records.splice(0)
+    openCell.add(text ?? "", line > lineBefore)
+    if (openCell.bytes > openCellBytesMax) {
+      throw new BadInput(`a quote is opened and not closed within ${openCellBytesMax / 2 ** 20} MiB`, line)
+    }
     if (!failure) return
     const error = await failing
     throw error instanceof CsvError ? new BadInput(problems.get(error.code) ?? error.message, line) : error
   }
 }
 
-/** Leaves out the lines before `headerLine`, and the records that have only empty cells. */
+/**
+ * Leaves out the lines before `headerLine`, and the records that have only empty cells. Without `delimiter`, the file
+ * shows the delimiter.
+ */
 export const csvRecords = async function* (
   chunks: AsyncIterable<Uint8Array>,
   encoding: string,
-  headerLine = 1
+  headerLine = 1,
+  delimiter?: string
 ): AsyncGenerator<CsvRecord> {
-  let head: Head = { text: "", line: 1, delimiter: undefined }
+  let head: Head = { text: "", line: 1, delimiter }
   let split: ReturnType<typeof makeSplitter> | undefined
   const take = async function* (text: string, { isLast }: { readonly isLast: boolean }) {
     if (split !== undefined) yield* split(text)

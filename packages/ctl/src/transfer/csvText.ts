@@ -12,6 +12,9 @@ export const own = {
   export: "$export"
 } as const
 
+/** What MySQL, Postgres and many other programs write for a missing value. */
+export const usualNullMarker = /^(\\N|NULL)$/
+
 export const keyColumnsOf = (parts: number): ReadonlyArray<string> =>
   parts === 1 ? ["$key"] : Array.from({ length: parts }, (_, i) => `$key${i + 1}`)
 

@@ -99,6 +99,8 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
     const lastId = serial === undefined ? undefined : Number(decodeValue(serial))
     let count = 0
     if (options.format === "jsonl") {
+      // The shape is part of the first row. If it had its own line, every jq filter would have to skip that line.
+      const source = { lastId, shape: toTagged({ ...withFoldGuard(withoutReferences(shape)), changes: 0 }) }
       for await (const page of pages()) {
         const lines = page.map(({ digests, expiresMs, key, value, version }, i) =>
           JSON.stringify({
@@ -108,15 +110,14 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
             version,
             expires: Number.isFinite(expiresMs) ? new Date(expiresMs) : undefined,
             digests,
-            lastId: count + i === 0 ? lastId : undefined,
-            // The shape is part of the first row. If it had its own line, every jq filter would have to skip that line.
-            shape: count + i === 0 ? toTagged({ ...withFoldGuard(withoutReferences(shape)), changes: 0 }) : undefined
+            ...(count + i === 0 && source)
           })
         )
         yield lines.join("\n")
         count += page.length
         onProgress(count)
       }
+      if (count === 0 && lastId !== undefined) yield JSON.stringify({ $row: name, ...source })
       return
     }
     const { CsvWriter } = await import("./writeCsv.ts")
@@ -133,6 +134,7 @@ export const exportRows = async function* ({ store }: RowStore, options: ExportO
       count += page.length
       onProgress(count, total)
     }
+    if (count === 0 && lastId !== undefined) yield writer.placeholder()
   } finally {
     hold?.release()
   }

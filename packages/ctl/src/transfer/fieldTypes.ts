@@ -7,6 +7,7 @@ import {
   fieldIn,
   inputOutlineOf,
   isFields,
+  memoized,
   type Option,
   type Outline,
   variantsOf
@@ -42,13 +43,15 @@ const typeOf = (option: Option): CellType | "unknown" => {
 }
 
 /** Returns the types that the outline allows, ignoring null and undefined. */
-export const typesOf = (outline: Outline): ReadonlyArray<CellType | "unknown"> => [
-  ...new Set(
-    outline()
-      .filter((option) => option.type !== "literal" || (option.value ?? null) !== null)
-      .map(typeOf)
-  )
-]
+export const typesOf = memoized(
+  (outline: Outline): ReadonlyArray<CellType | "unknown"> => [
+    ...new Set(
+      outline()
+        .filter((option) => option.type !== "literal" || (option.value ?? null) !== null)
+        .map(typeOf)
+    )
+  ]
+)
 
 /**
  * Returns the cell type for an outline, or undefined if it is ambiguous. A union of numbers, booleans and containers is

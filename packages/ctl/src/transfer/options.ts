@@ -27,11 +27,19 @@ export interface ExportOptions extends FileOptions {
   readonly onProgress: (rows: number, total?: number) => void
 }
 
+/** The positions in a JSON array count rows, because the whole array can be one line. */
+export type PositionUnit = "line" | "row"
+
+/** The value of `--null` for a file in which only empty cells are missing values. */
+export const noNullMarker = "none"
+
 export interface ImportProgress {
   readonly stored: number
   readonly expired: number
-  /** All rows that begin before this line are done, and no other row is. */
+  /** All rows that begin before this position are done, and no other row is. */
   readonly nextLine: number
+  /** What the positions in progress reports and errors count. */
+  readonly unit: PositionUnit
 }
 
 export interface ImportOptions extends FileOptions {
@@ -45,9 +53,15 @@ export interface ImportOptions extends FileOptions {
   readonly dateOrder: DateOrder | undefined
   /** The line of a CSV file that names the columns, from 1. */
   readonly headerLine: number | undefined
+  /** The text of a CSV cell that stands for a missing value, or `noNullMarker`. */
+  readonly nullMarker: string | undefined
   readonly ignoreUnknown: boolean
   readonly overwrite: boolean
   readonly fromLine: number
+  /** The first row to import from a JSON array, from 1. */
+  readonly fromRow: number | undefined
   readonly signal: AbortSignal
+  /** Called if the lines above the header of a CSV file are skipped without `headerLine`. */
+  readonly onTitle: (headerLine: number) => void
   readonly onProgress: (progress: ImportProgress) => void
 }

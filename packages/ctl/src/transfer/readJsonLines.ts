@@ -1,15 +1,12 @@
-/** Reads JSON Lines: the rows of an export, which have the property `$row`, or the plain values of another program. */
+/** Reads JSON Lines, in which each line is the object of one row. */
 
 import { isFields } from "@reefkv/database/internal/rows"
-import { type KeyPart, shown } from "@reefkv/format"
 import { TextReader } from "@reefkv/wire"
-import { BadInput, checkKeyFields, type Destination, type Entry, type FileRow, missingKey } from "./FileRow.ts"
-import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
-import { fromMongo } from "./mongoJson.ts"
+import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.ts"
+import { jsonRow } from "./jsonRow.ts"
 import type { ImportOptions } from "./options.ts"
-import { withEditState } from "./rowDigest.ts"
-import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
-import { fromTagged, isTag, parseJson } from "./taggedJson.ts"
+import { LongInteger } from "./scalars.ts"
+import { parseJson } from "./taggedJson.ts"
 
 export const readJsonLines = async function* (
   chunks: AsyncIterable<Uint8Array>,
@@ -29,65 +26,9 @@ export const readJsonLines = async function* (
 const rowOf = (text: string, to: Destination, options: ImportOptions): FileRow => {
   const json = /^\s*(\[|\{\s*$)/.test(text) ? undefined : parseJson(text)
   if (!isFields(json) || json instanceof LongInteger) {
-    throw new BadInput("each line must be one whole JSON object. `jq -c '.[]'` makes such lines from an array")
+    throw new BadInput(
+      "each line must be one whole JSON object, unless the file is one array of objects. `jq -c .` puts each object on one line"
+    )
   }
-  return Object.hasOwn(json, "$row") ? withEditState(exportedRow(json, options)) : plainRow(json, to, options)
-}
-
-const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOptions): FileRow => {
-  const { $row: source, key, value, version, expires, shape, digests, lastId, ...others } = json
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined && !ignoreUnknown) {
-    throw new BadInput(`an exported row has no property ${shown(unknown)}. Move it into value, or add --ignore-unknown`)
-  }
-  if (typeof source !== "string" || !Array.isArray(key) || value === undefined || typeof version !== "number") {
-    throw new BadInput("an exported row needs a name in $row, an array in key, a value and a number in version")
-  }
-  if (typeof (expires ?? "") !== "string") throw new BadInput("expires must be a time such as 2024-12-31T23:59:00Z")
-  return {
-    // The cast is safe because the write checks the types of the key's parts.
-    key: key.map(fromTagged) as Array<KeyPart>,
-    value: fromTagged(value),
-    version,
-    expiresMs: typeof expires === "string" ? timeOf(expires).getTime() : Number.POSITIVE_INFINITY,
-    source,
-    digests,
-    lastId,
-    shape: fromTagged(shape)
-  }
-}
-
-const plainRow = (json: Record<string, unknown>, to: Destination, options: ImportOptions): FileRow => {
-  const { ignoreUnknown, keyFields, timeZone } = options
-  const outline = outlineIn(to.definition)
-  const isKnown = (name: string) => fieldOf(outline, name) !== undefined
-  // Reject unknown fields. The schema would strip them, so a misspelled optional field would be lost silently.
-  const unknown = Object.keys(json).find((name) => !isKnown(name) && !keyFields?.includes(name))
-  if (unknown !== undefined && !ignoreUnknown) {
-    throw new BadInput(`the schema has no field ${shown(unknown)}. Rename it, or add --ignore-unknown`)
-  }
-  const value = Object.fromEntries(Object.entries(json).filter(([name]) => isKnown(name)))
-  const row = { expiresMs: Number.POSITIVE_INFINITY, version: undefined }
-  const style = { hasTags: false, timeZone }
-  if (keyFields === undefined) {
-    if (to.definition?.keyFields === undefined) throw missingKey()
-    return { ...row, key: undefined, value: typedJson(value, outline, style) }
-  }
-  const types = checkKeyFields(to, keyFields)
-  const key = keyFields.map((name, i) => {
-    if (Object.hasOwn(json, name)) return keyPartOf(json[name], types[i])
-    throw new BadInput(`the key's field ${shown(name)} is missing`)
-  })
-  return { ...row, key, value: typedJson(value, outline, style) }
-}
-
-/**
- * Converts JSON to a key part of `type`. A value of another type is returned unchanged, and the write rejects it later.
- */
-const keyPartOf = (json: unknown, type: string | undefined): KeyPart => {
-  if (json instanceof LongInteger) return type === "bigint" ? BigInt(json.digits) : json.toNumber()
-  if (isTag(json)) return fromTagged(json) as KeyPart
-  if (type === "bytes" && typeof json === "string") return bytesOf(json)
-  const isInteger = Number.isSafeInteger(json) || (typeof json === "string" && /^-?\d+$/.test(json))
-  return type === "bigint" && isInteger ? BigInt(String(json)) : ((fromMongo(json, [type]) ?? json) as KeyPart)
+  return jsonRow(json, to, options)
 }

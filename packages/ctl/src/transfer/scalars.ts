@@ -34,8 +34,8 @@ export interface NumberStyle {
 
 const plainNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
 const groupedBy = {
-  point: /^[+-]?[1-9]\d{0,2}(,\d{3})+(\.\d*)?$/,
-  comma: /^[+-]?[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+(,\d*)?$/
+  point: /^[+-]?[1-9]\d{0,2}([, \u00a0\u202f'’]\d{3})+(\.\d*)?$/,
+  comma: /^[+-]?[1-9]\d{0,2}([. \u00a0\u202f'’]\d{3})+(,\d*)?$/
 }
 
 /** Returns the number's text without thousands separators and with a point as its decimal mark. */
@@ -44,6 +44,7 @@ const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle):
   if (decimal === undefined) {
     const isInDoubt =
       /^[+-]?[\d.,]*,[\d.,]*(e[+-]?\d+)?$/i.test(text) ||
+      (/[\s'’]/.test(text) && (groupedBy.comma.test(text) || groupedBy.point.test(text))) ||
       (mayGroupByPoints && /^[+-]?[1-9]\d{0,2}(\.\d{3})+$/.test(text))
     if (!isInDoubt) return text
     throw new BadInput(
@@ -51,7 +52,7 @@ const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle):
     )
   }
   if (groupedBy[decimal].test(text)) {
-    return decimal === "point" ? text.replaceAll(",", "") : text.replace(/[.\s]/g, "").replace(",", ".")
+    return decimal === "point" ? text.replace(/[,\s'’]/g, "") : text.replace(/[.\s'’]/g, "").replace(",", ".")
   }
   if (!text.includes(decimal === "point" ? "," : ".")) return text.replace(",", ".")
   throw new BadInput(`${shown(given)} is not a number with a decimal ${decimal}`)

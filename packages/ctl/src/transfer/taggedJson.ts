@@ -4,7 +4,7 @@
  */
 
 import { isFields } from "@reefkv/database/internal/rows"
-import { kindOf, shown } from "@reefkv/format"
+import { kindOf, shown, valueLimits } from "@reefkv/format"
 import { BadInput } from "./FileRow.ts"
 import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
 
@@ -127,8 +127,31 @@ export const fromTagged = (json: unknown): unknown => {
   return value
 }
 
+/**
+ * The deepest JSON that a storable value can have. A map takes three levels for each level of the value. An exported
+ * row adds one level, and the tag of an innermost value two.
+ */
+export const jsonDepthMax = 3 * valueLimits.depthMax + 3
+
+export const tooDeep = `values can be nested ${valueLimits.depthMax} levels deep at most`
+
+/** Checks the text, because the parser and every later step recurse into the value. */
+const checkDepth = (text: string): void => {
+  let depth = 0
+  let isInString = false
+  for (let at = 0; at < text.length; at++) {
+    const char = text[at]
+    if (char === '"') isInString = !isInString
+    else if (char === "\\") at++
+    else if (isInString) continue
+    else if (char === "]" || char === "}") depth--
+    else if ((char === "[" || char === "{") && ++depth > jsonDepthMax) throw new BadInput(tooDeep)
+  }
+}
+
 /** Parses JSON. An integer outside the safe range of a number becomes a LongInteger. */
 export const parseJson = (text: string): unknown => {
+  if (text.length > jsonDepthMax) checkDepth(text)
   try {
     return /\d{16}/.test(text) ? JSON.parse(text, keepingDigits) : JSON.parse(text)
   } catch (error) {

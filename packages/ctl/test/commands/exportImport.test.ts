@@ -118,11 +118,14 @@ test("commands find out that a cluster has API V2, also without a status port", 
   expect(await runAt(address, "export", "--raw")).toEqual([linesOf({ key: "a", value: "1" })])
 })
 
-test.each(["--date-order=dmy", "--header-line=2"])("import refuses %s where it would do nothing", async (flag) => {
-  const [name] = flag.split("=")
-  expect(await runAt(pd, "import", file, flag)).toContain(`${name} needs --collection`)
-  expect(await runAt(pd, "import", file, flag, "--collection=people")).toContain(`${name} is only for CSV`)
-})
+test.each(["--date-order=dmy", "--header-line=2", "--null=NULL"])(
+  "import refuses %s where it would do nothing",
+  async (flag) => {
+    const [name] = flag.split("=")
+    expect(await runAt(pd, "import", file, flag)).toContain(`${name} needs --collection`)
+    expect(await runAt(pd, "import", file, flag, "--collection=people")).toContain(`${name} is only for CSV`)
+  }
+)
 
 test.each(["--raw", "--txn"])("import %s replaces a key only with --overwrite, and can be repeated", async (kind) => {
   const store = (lines: string, ...flags: ReadonlyArray<string>) => {

@@ -27,7 +27,9 @@ test("an import names the bad line and continues there, and an export replaces a
   expect(await run(rest, "id,name\n1,Ada\n2,=Bob\n")).toBe("0 1 row stored")
   expect(await run(people("export", "out.csv", "--definition", definition))).toBe("0 2 rows written to out.csv")
   expect(await run(people("export", "out.csv", "--definition", "none.ts"))).toMatch(/^1 .*no such file/)
-  expect(readFileSync(join(root, "out.csv"), "utf8")).toBe("\ufeffid,name,$version\n1,Ada,0\n2,'=Bob,0\n")
+  expect(readFileSync(join(root, "out.csv"), "utf8")).toMatch(
+    /^\ufeffid,name,\$version,\$export\n1,Ada,0,.+\n2,'=Bob,0,.+\n$/
+  )
   expect(readdirSync(root).sort()).toEqual(["app.db", "in.csv", "out.csv"])
 })
 
@@ -37,6 +39,20 @@ test("a spreadsheet on standard input is read with the flags that the errors nam
     run(people("import", "-", "--format", "csv", "--definition", definition, ...flags), file)
   expect(await imported("--header-line=3")).toMatch(/^1 .*line 5: .*--date-order dmy.*--from-line 5$/)
   expect(await imported("--header-line=3", "--date-order=dmy", "--from-line=5")).toBe("0 1 row stored")
+})
+
+test("a title is skipped with a note, and --null says what NULL means", async () => {
+  const args = people("import", "-", "--format", "csv", "--definition", definition, "--null", "NULL")
+  expect(await run(args, "Members\nid,name,note\n11,Kim,NULL\n")).toBe(
+    "0 1 row stored\nnote: the header is in line 2, and the title above it was skipped"
+  )
+})
+
+test("an import of a JSON array names the bad row, and continues there", async () => {
+  const args = people("import", "-", "--definition", definition)
+  const file = '[{"id":12,"name":"Lea"},{"id":13,"name":"Jon","x":1}]'
+  expect(await run(args, file)).toMatch(/^1 .*, row 2: .*1 row before row 2 is stored.*--from-row 2$/)
+  expect(await run([...args, "--from-row=2", "--ignore-unknown"], file)).toBe("0 1 row stored")
 })
 
 test("flags that would do nothing are refused", async () => {

@@ -39,6 +39,13 @@ test.each([
 test.each([
   ["id;name;balance\n1;a;1,5", /line 2: column "balance": the decimal mark/],
   ["id;name;balance\n1;a;1.234", /--decimal comma/],
+  ["id;name;balance\n1;a;1\u00a0234,5", /--decimal comma/],
+  ["id;name;balance\n1;a;1 234", /--decimal comma/],
+  ["id;name;balance\n1;a;1'234.5", /--decimal point/],
+  ["id,name,note\n1,a,\\N", /column "note": \\N may stand for a missing value. Add --null '\\N' .* --null none/],
+  ["id,name,zip\n1,a,NULL", /column "zip": NULL may stand for/],
+  ["id,name,balance\n1,a,NULL", /--null 'NULL'/],
+  ['"id","name","note"\n"1","a","NULL"', /--null 'NULL'/],
   ["id,name,balance\n1,a,1.23457E+15", /may have rounded/],
   ["id,name,balance\n1,a,0x10", /not a number/],
   ["id,name,joined\n1,a,01/02/2024", /unknown order/],
@@ -193,4 +200,64 @@ test("an exported first cell that begins with a zero byte is not taken for UTF-1
   )
   expect(await files.imported("people", file, csv)).toBe(1)
   expect(await files.db.in(people).get(1)).toEqual({ id: 1, name: "\0a" })
+})
+
+test.each([
+  ["comma", "1\u00a0234,5"],
+  ["point", "1 234.5"],
+  ["point", "1’234.5"]
+] as const)("with a decimal %s, %s is a number", async (decimal, cell) => {
+  await using files = await openFiles()
+  await files.imported("people", `id;name;balance\n1;a;${cell}`, { ...csv, decimal })
+  expect((await files.db.in(people).get(1)).balance).toBe(1234.5)
+})
+
+test.each([
+  [undefined, '1,NULL,"\\N","NULL"', { name: "NULL", zip: "\\N", note: "NULL" }],
+  ["\\N", "1,NULL,\\N,\\N", { name: "NULL", note: null }],
+  ["NULL", '1,"NULL",\\N,NULL', { name: "NULL", zip: "\\N", note: null }],
+  ["NA", "1,a,NA,NA", { name: "a", note: null }],
+  ["none", "1,none,\\N,NULL", { name: "none", zip: "\\N", note: "NULL" }]
+])("with --null %s, the row %s has its missing values", async (nullMarker, row, fields) => {
+  await using files = await openFiles()
+  expect(await files.imported("people", `id,name,zip,note\n${row}`, { ...csv, nullMarker })).toBe(1)
+  expect(await files.db.in(people).get(1)).toStrictEqual({ id: 1, ...fields })
+})
+
+test("the marker of --null is refused in a required field and in a key", async () => {
+  await using files = await openFiles()
+  const options = { ...csv, nullMarker: "NULL" }
+  expect(await files.imported("people", "id,name\n1,NULL", options)).toEndWith("and the field is required")
+  expect(await files.imported("texts", "$key,a\nNULL,b", options)).toEndWith("a part of the key is empty")
+})
+
+test("NULL is text in an exported row, also without its quotes, and in the CSV of a query", async () => {
+  await using files = await openFiles()
+  const query = csvLines(
+    [
+      ["id", "name", "note"],
+      ["2", "b", "\\N"]
+    ],
+    ","
+  )
+  expect(await files.imported("people", "id,name,note,$version\n1,a,NULL,0", csv)).toBe(1)
+  expect(await files.imported("people", query, csv)).toBe(1)
+  expect((await files.db.in(people).list().values()).map(({ note }) => note)).toEqual(["NULL", "\\N"])
+})
+
+test("an unclosed quote is refused once its cell is too long for any value", async () => {
+  await using files = await openFiles()
+  // The chunks have an odd size, so some of them end between two quotes.
+  const file = `id,name\n1,a\n2,"b\n${`${'""'.repeat(20)},${"c".repeat(40)}\n`.repeat(170_000)}`
+  expect(await files.imported("people", file, csv, 65_537)).toBe(
+    "1 stored; line 3: a quote is opened and not closed within 12 MiB"
+  )
+})
+
+test("the cells of an export can be renamed to capitals, and emptied", async () => {
+  await using files = await openFiles()
+  await files.db.in(people).put([1], { id: 1, name: "Ada", zip: "007" })
+  const text = (await files.exported("people", csv)).replace("id,name", "ID,Name").replace("Ada,007", ",")
+  expect(await files.imported("people", text, { ...csv, overwrite: true })).toBe(1)
+  expect(await files.db.in(people).get(1)).toStrictEqual({ id: 1, name: "" })
 })

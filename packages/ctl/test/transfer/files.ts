@@ -38,6 +38,7 @@ export const openFiles = async () => {
         for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
       }
       let stored = 0
+      let unit = "line"
       try {
         await importRows(rowStore, chunks(), {
           collection,
@@ -52,15 +53,17 @@ export const openFiles = async () => {
           overwrite: false,
           fromLine: 1,
           signal: new AbortController().signal,
+          onTitle: () => {},
           onProgress: (progress) => {
             stored = progress.stored
+            unit = progress.unit
           },
           ...options
         })
         return stored
       } catch (error) {
         if (!(error instanceof BadInput)) throw error
-        return `${stored} stored; ${error.fileLine === undefined ? "" : `line ${error.fileLine}: `}${error.message}`
+        return `${stored} stored; ${error.fileLine === undefined ? "" : `${unit} ${error.fileLine}: `}${error.message}`
       }
     }
   }

@@ -54,7 +54,7 @@ test("an export leaves out a row that has expired and is not deleted yet", async
     onProgress() {}
   } as const
   const texts = await Array.fromAsync(exportRows({ store: world.store, isEmbedded: true }, options))
-  expect(texts).toEqual(["$key,mail,$version", "2,alive,0"])
+  expect(texts).toEqual(["$key,mail,$version,$export", expect.stringMatching(/^2,alive,0,.*$/)])
 })
 
 test("an error keeps its class, cause and properties", async () => {
@@ -147,7 +147,7 @@ test("what cannot be known or stored is refused with the way out", async () => {
   const imported = (value: unknown) => files.imported("people", lines(value), { definition })
   expect(await files.imported("people", lines(row))).toMatch(/no collection "people".*--definition/)
   expect(await files.imported("prices", "{}", { definition })).toMatch(/--key-fields/)
-  expect(await imported([row])).toMatch(/one whole JSON object/)
+  expect(await imported("text")).toMatch(/one whole JSON object/)
   expect(await imported({ ...row, key: [2] })).toMatch(/id is 1, but it must equal/)
   expect(await imported({ ...row, key: ["1"] })).toMatch(/line 1: .*key|expected a number/)
   expect(await imported({ ...row, ttl: 5 })).toMatch(/no property "ttl"/)

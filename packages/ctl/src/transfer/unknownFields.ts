@@ -1,0 +1,169 @@
+/**
+ * Keeps an import from losing data: a row of new input is refused if the schema would drop one of its fields, at any
+ * depth. Exported rows need no check, because they are stored with all their fields.
+ *
+ * The outline decides most rows. Where it cannot, as in a union without a tag or with a schema of an unknown library,
+ * the schema runs on a copy of the value, and the output is compared with the input.
+ */
+import {
+  type AnyCollection,
+  anything,
+  elementIn,
+  fieldIn,
+  inputOutlineOf,
+  isFields,
+  isUnchecked,
+  type Outline,
+  variantsOf
+} from "@reefkv/database/internal/rows"
+import { copyOf, shown, shownPath } from "@reefkv/format"
+import { isConverted } from "./convertedParts.ts"
+import { BadInput } from "./FileRow.ts"
+import type { ImportOptions } from "./options.ts"
+
+type Path = ReadonlyArray<string | number>
+type Fields = Record<string, unknown>
+type Variants = ReturnType<typeof variantsOf>
+
+const sampleUuid = "01900000-0000-7000-8000-000000000000"
+
+const refusal = (problem: string, path: Path): BadInput =>
+  new BadInput(`${problem} ${shown(shownPath(path))}. Rename it, or add --ignore-unknown`)
+
+const elementTypeOf = (value: unknown) =>
+  Array.isArray(value) ? "array" : value instanceof Set ? "set" : value instanceof Map ? "map" : undefined
+
+const elementsOf = (value: unknown): ReadonlyArray<unknown> =>
+  Array.isArray(value) ? value : value instanceof Set || value instanceof Map ? [...value.values()] : []
+
+const knownIn = (variants: Variants, name: string): Outline | undefined =>
+  fieldIn(variants, name) ?? (variants.some(({ isLoose }) => isLoose) ? anything : undefined)
+
+/** Returns the first part of `given` that `output` lacks. Skips the input of transforms, which may rename fields. */
+const lostIn = (outline: Outline, given: unknown, output: unknown, path: Path): Path | undefined => {
+  if (isConverted(outline)) return undefined
+  if (isFields(given) && isFields(output)) {
+    const variants = variantsOf(outline, given)
+    for (const [name, part] of Object.entries(given)) {
+      if (part !== undefined && !Object.hasOwn(output, name)) return [...path, name]
+      const lost = lostIn(fieldIn(variants, name) ?? anything, part, output[name], [...path, name])
+      if (lost !== undefined) return lost
+    }
+  }
+  const type = elementTypeOf(given)
+  if (type === undefined || type !== elementTypeOf(output)) return undefined
+  const kept = elementsOf(output)
+  for (const [at, part] of elementsOf(given).entries()) {
+    // A set or a map may have merged equal elements.
+    if (at >= kept.length) return type === "array" ? [...path, at] : undefined
+    const lost = lostIn(elementIn(outline, type, at), part, kept[at], [...path, at])
+    if (lost !== undefined) return lost
+  }
+  return undefined
+}
+
+export class UnknownFields {
+  private readonly schema: AnyCollection["schema"]
+  private readonly outline: Outline | undefined
+  private readonly ignoreUnknown: boolean
+  /** The fields of `--key-fields`. They are not lost, because the key holds them. */
+  private readonly keyFields: ReadonlyArray<string>
+  private readonly generated: { readonly field: string; readonly sample: unknown } | undefined
+  private readonly path: Array<string | number> = []
+  private isUndecided = false
+
+  constructor(definition: AnyCollection, { ignoreUnknown, keyFields = [] }: ImportOptions) {
+    const { generate, schema } = definition
+    const field = generate && definition.keyFields?.at(-1)
+    this.generated = field === undefined ? undefined : { field, sample: generate === "serial" ? 1 : sampleUuid }
+    this.schema = schema
+    this.outline = isUnchecked(schema) ? anything : inputOutlineOf(schema)
+    this.ignoreUnknown = ignoreUnknown
+    this.keyFields = keyFields
+  }
+
+  /**
+   * Refuses a value with an unknown field. With `--ignore-unknown`, it deletes such fields instead, so that a strict
+   * schema accepts the value. Returns a promise only if the schema has to run.
+   */
+  check(value: unknown): Promise<void> | undefined {
+    this.path.length = 0
+    this.isUndecided = this.outline === undefined
+    if (this.outline !== undefined) this.visit(this.outline, value)
+    return this.isUndecided && !this.ignoreUnknown ? this.compare(value) : undefined
+  }
+
+  private visit(outline: Outline, value: unknown): void {
+    if (typeof value !== "object" || value === null || outline === anything) return
+    if (isFields(value)) this.visitFields(outline, value)
+    else this.visitElements(outline, value)
+  }
+
+  private visitElements(outline: Outline, value: object): void {
+    const type = elementTypeOf(value)
+    if (type === undefined) return
+    const elements = elementsOf(value)
+    // Some libraries drop the elements beyond the end of a tuple.
+    this.isUndecided ||= outline().some(
+      (one) => one.type === "array" && one.first.length > 0 && one.first.length < elements.length
+    )
+    for (const [at, part] of elements.entries()) {
+      if (typeof part !== "object") continue
+      this.path.push(at)
+      this.visit(elementIn(outline, type, at), part)
+      this.path.pop()
+    }
+  }
+
+  private visitFields(outline: Outline, value: Fields): void {
+    const variants = variantsOf(outline, value)
+    // Without a variant, the schema keeps the whole object or refuses it.
+    if (variants.length === 0) return
+    if (outline().some((one) => one.type === "any" && one.isDate !== true)) {
+      this.isUndecided = true
+      return
+    }
+    const names = Object.keys(value)
+    for (const name of names) {
+      const known = knownIn(variants, name)
+      this.path.push(name)
+      if (known !== undefined) this.visit(known, value[name])
+      else if (this.ignoreUnknown || this.isKey(this.path)) delete value[name]
+      else if (value[name] !== undefined) {
+        const isOfOther = outline().some((one) => one.type === "object" && one.fields.has(name))
+        throw refusal(isOfOther ? "this variant of the union has no field" : "the schema has no field", this.path)
+      }
+      this.path.pop()
+    }
+    // Even a record drops a field named `__proto__`.
+    this.isUndecided ||= variants.length > 1 || names.includes("__proto__")
+    if (variants.length > 1 && !this.ignoreUnknown && !outline().some(({ isSide }) => isSide))
+      this.checkOneVariant(variants, names)
+  }
+
+  /** Refuses a mix of the fields of several variants. `compare` cannot find that mix if the union has a transform. */
+  private checkOneVariant(variants: Variants, names: ReadonlyArray<string>): void {
+    const [fewest = []] = variants
+      .map((one) => names.filter((name) => !knownIn([one], name) && !this.isKey([...this.path, name])))
+      .sort((a, b) => a.length - b.length)
+    if (fewest[0] !== undefined) throw refusal("this variant of the union has no field", [...this.path, fewest[0]])
+  }
+
+  private isKey([name, inner]: Path): boolean {
+    return inner === undefined && this.keyFields.includes(String(name))
+  }
+
+  private async compare(value: unknown): Promise<void> {
+    const input = copyOf(value)
+    // The schema may require an id that the write generates later.
+    if (this.generated !== undefined && isFields(input)) input[this.generated.field] ??= this.generated.sample
+    const result = await this.schema["~standard"].validate(input)
+    // The write reports an invalid value.
+    if (result.issues !== undefined) return
+    const given = isFields(value)
+      ? Object.fromEntries(Object.entries(value).filter(([name]) => !this.isKey([name])))
+      : value
+    const lost = lostIn(this.outline ?? anything, given, result.value, [])
+    if (lost !== undefined) throw refusal("the schema would drop", lost)
+  }
+}

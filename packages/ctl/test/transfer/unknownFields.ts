@@ -1,0 +1,53 @@
+/** Schemas that drop fields. Each has a value that it keeps whole, and one of which it would drop the named part. */
+import { type } from "arktype"
+import { Schema } from "effect"
+import * as v from "valibot"
+import { z } from "zod"
+import { collection } from "../../../reefkv/src/index.ts"
+
+const item = z.object({ a: z.number() })
+const [good, bad] = [{ a: 1 }, { a: 1, b: 2 }]
+const tagged = [item.extend({ t: z.literal("x") }), z.object({ t: z.literal("y"), b: z.number() })] as const
+const untagged = z.union([item, z.object({ b: z.number() })])
+
+const parts = {
+  nested: [item, good, bad, "b"],
+  strict: [item.strict(), good, bad, "b"],
+  optional: [item.nullish(), good, bad, "b"],
+  array: [z.array(item), [good], [good, bad], "1.b"],
+  record: [z.record(z.string(), item), { k: good }, { k: bad }, "k.b"],
+  set: [z.set(item), [good], [bad], "0.b"],
+  map: [z.map(z.string(), item), { k: good }, { k: bad }, "0.b"],
+  inLoose: [z.looseObject({ k: item }), { k: good, more: bad }, { k: bad }, "k.b"],
+  tagged: [z.discriminatedUnion("t", tagged), { t: "y", b: 2 }, { t: "x", ...bad }, "b"],
+  untagged: [untagged, { b: 2 }, bad, "b"],
+  firstMatch: [z.union([item, item.extend({ b: z.number() })]), good, bad, "b"],
+  transformed: [untagged.transform((one) => ({ ...one })), good, bad, "b"],
+  intersection: [item.and(z.object({ c: z.number() })), { ...good, c: 3 }, { ...bad, c: 3 }, "b"],
+  orDate: [z.union([z.date(), item]), good, bad, "b"]
+}
+
+const other = { version: 1, vendor: "other", validate: ({ part }) => ({ value: { part: { a: part.a } } }) }
+const wholes = {
+  ...Object.fromEntries(Object.entries(parts).map(([name, [part, ...rest]]) => [name, [z.object({ part }), ...rest]])),
+  valibot: [v.object({ part: v.object({ a: v.number() }) }), good, bad, "b"],
+  tuple: [v.object({ part: v.tuple([v.number()]) }), [1], [1, 2], "1"],
+  arktype: [type({ part: { "+": "delete", a: "number" } }), good, bad, "b"],
+  effect: [Schema.toStandardSchemaV1(Schema.Struct({ part: Schema.Struct({ a: Schema.Number }) })), good, bad, "b"],
+  other: [{ "~standard": other }, good, bad, "b"]
+}
+
+export const samples = () => Object.entries(wholes).map(([name, [, ...rest]]) => [name, ...rest])
+
+export const all = Object.fromEntries(
+  Object.entries(wholes).map(([name, [value]]) => [name, collection(name, { key: [Number], value })])
+)
+
+export const events = collection("events", { key: [Number], value: z.discriminatedUnion("t", tagged) })
+
+export const generated = collection("generated", {
+  key: [Number],
+  keyFields: ["id"],
+  generate: "serial",
+  value: z.object({ id: z.int(), part: parts.firstMatch[0] })
+})
