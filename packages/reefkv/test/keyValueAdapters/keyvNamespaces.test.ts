@@ -1,6 +1,7 @@
 /** Each namespace of Keyv has exactly its own entries, whatever colons the keys and the namespaces contain. */
 import { describe, expect, test } from "bun:test"
 import { Keyv } from "keyv"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { keyvStore } from "../../src/keyv.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -32,7 +33,7 @@ test.each([
 ])("random calls of Keyv %s agree with a map for each namespace", async (_, keyvOf, namespaces) => {
   await using db = await open()
   const caches = namespaces.map((namespace) => ({ cache: keyvOf(db, namespace), model: new Map() }))
-  let state = 1
+  let state = (seedOr(1) % 2_147_483_646) + 1
   const pick = (items) => {
     state = (state * 48_271) % 2_147_483_647
     return items[state % items.length]
