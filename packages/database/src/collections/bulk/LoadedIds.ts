@@ -70,14 +70,15 @@ export class LoadedIds {
     if (highest > this.lastReserved) recordId(txn, name, await lockIds(txn, name), highest)
   }
 
-  /** Releases the unused ids. Must be called after the last row. */
+  /** Releases the unused ids, and records the highest id of the collection. Must be called after the last row. */
   async finish(): Promise<void> {
     const { lastReserved, lastUsed } = this
     const { definition, write } = this.writer
-    if (lastUsed >= lastReserved) return
+    if (definition.generate !== "serial") return
     await write(noRows, async (txn) => {
       const { isReserved, lastId } = await lockIds(txn, definition.name)
-      if (isReserved && lastId === lastReserved) await keepIds(txn, definition.name, lastUsed)
+      const isOwnBlock = isReserved && lastId === lastReserved
+      await keepIds(txn, definition.name, isOwnBlock ? lastUsed : lastId)
     })
   }
 
