@@ -12,6 +12,7 @@ import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
 import { Progress } from "../Progress.ts"
 import type { PdRegion } from "../pdFormats.ts"
+import { hasQuorumOn } from "../pdQuorum.ts"
 import { Replica } from "../raft/Replica.ts"
 import { pdApi, print, storeOf } from "../root.ts"
 import { askStore } from "../StoreApi.ts"
@@ -87,8 +88,10 @@ const hashesOf = (region: PdRegion, silent: Silent) =>
 const isRunning = ({ damage }: Hash): boolean => damage === null
 const areEqual = (hashes: ReadonlyArray<Hash>): boolean => new Set(hashes.map(({ hash }) => hash)).size <= 1
 
-const hasMajority = (hashes: ReadonlyArray<Hash>): boolean =>
-  [...Map.groupBy(hashes, ({ hash }) => hash).values()].some((same) => 2 * same.length > hashes.length)
+/** The hash that a quorum of the region's voters has, if any. */
+const majorityHash = (region: PdRegion, hashes: ReadonlyArray<Hash>): string | undefined =>
+  hashes.find(({ hash }) => hasQuorumOn(region, (id) => hashes.some((one) => one.store_id === id && one.hash === hash)))
+    ?.hash
 
 /**
  * Waits for the stores to halt the replicas that differ, and returns the hashes with that information. Reading the
@@ -96,7 +99,8 @@ const hasMajority = (hashes: ReadonlyArray<Hash>): boolean =>
  */
 const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Silent, found: ReadonlyArray<Hash>) {
   let hashes = found
-  const waitMs = hasMajority(found) ? majorityVerdictMs : verdictMs
+  const majority = majorityHash(region, found)
+  const waitMs = majority === undefined ? verdictMs : majorityVerdictMs
   for (let ms = 0; ms < waitMs && !areEqual(hashes.filter(isRunning)); ms += lookMs) {
     yield* Effect.sleep(lookMs)
     // The difference is known, and must be printed even if a replica has been removed or its store has stopped meanwhile.
@@ -104,7 +108,7 @@ const awaitVerdict = Effect.fnUntraced(function* (region: PdRegion, silent: Sile
     // The scheduler can remove a halted replica between two polls.
     const { peers } = yield* Effect.orElseSucceed((yield* pdApi).region(region.id), () => region)
     hashes = hashes.map((one, i) => {
-      const isOutvoted = hasMajority(found) && 2 * found.filter(({ hash }) => hash === one.hash).length < found.length
+      const isOutvoted = majority !== undefined && one.hash !== majority
       const isRemoved = isOutvoted && !peers.some(({ id }) => id === region.peers[i]!.id)
       const removal = isRemoved ? `at index ${one.index} this replica differed, and the scheduler has removed it` : null
       return { ...one, damage: one.damage ?? now[i]!.damage ?? removal }
@@ -176,7 +180,7 @@ const checkedOf = (listed: PdRegion, silent: Silent) => {
   })
 }
 
-const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
+const noteOf = ({ hashes, leader_store_id, problem }: Checked, region: PdRegion): string => {
   if (problem !== null) return problem
   const named = (some: ReadonlyArray<Hash>) => some.map(({ store_id }) => `store ${store_id}`).join(" and ")
   const halted = hashes.filter((one) => !isRunning(one))
@@ -184,7 +188,10 @@ const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
   if (!areEqual(hashes.filter(isRunning))) {
     const groups = [...Map.groupBy(hashes, ({ hash }) => hash)].map(([hash, same]) => `${hash} on ${named(same)}`)
     const outcome = halted.length === 0 ? "no replica is halted" : `only ${named(halted)} is halted`
-    const why = hasMajority(hashes) ? "the stores have not reached a verdict" : "the stores have found no majority"
+    const why =
+      majorityHash(region, hashes) === undefined
+        ? "the stores have found no majority"
+        : "the stores have not reached a verdict"
     return `the hash is ${groups.join(", ")}; ${outcome}, because ${why}: ${guide}`
   }
   if (halted.length >= hashes.length - halted.length) {
@@ -195,11 +202,12 @@ const noteOf = ({ hashes, leader_store_id, problem }: Checked): string => {
   return `${named(halted)} differs from ${others}; it is halted, and the scheduler replaces it`
 }
 
-const show = (all: ReadonlyArray<Checked>): string => {
+/** `all` has one result for each of `regions`, in the same order. */
+const show = (all: ReadonlyArray<Checked>, regions: ReadonlyArray<PdRegion>): string => {
   const unwell = all.filter(({ result }) => result !== "equal")
   const well = `${plural(all.length - unwell.length, "region")} of ${all.length}: all replicas have the same data`
   if (unwell.length === 0) return well
-  const rows = unwell.map((one) => [`${one.region_id}`, one.result, noteOf(one)])
+  const rows = unwell.map((one) => [`${one.region_id}`, one.result, noteOf(one, regions[all.indexOf(one)]!)])
   const notes = table(["REGION", "RESULT", "NOTE"], rows, new Set(["REGION"]))
   return unwell.length === all.length ? notes : `${notes}\n${well}`
 }
@@ -228,7 +236,7 @@ export const consistencyCheck = Command.make(
       { concurrency: regionsAtOnce }
     )
     progress.end()
-    yield* print(all, () => show(all))
+    yield* print(all, () => show(all, regions))
     if (all.some(({ result }) => result !== "equal")) return yield* new CtlError({ message: "" })
   })
 ).pipe(Command.withDescription("Compare the replicas of regions by checksum. The exit code is 1 if replicas differ"))

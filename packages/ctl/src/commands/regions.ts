@@ -2,8 +2,6 @@
 
 import { findKind, type KeyForm, plural } from "@reefkv/backup/internal/data"
 import type { RawClientService } from "@reefkv/client"
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
-import { metapb } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"
@@ -12,6 +10,7 @@ import { client } from "../client.ts"
 import { countFlag, keyArgument, switchFlag } from "../flags.ts"
 import { bytesArgument, showBytes, showEnd, showStart } from "../keys.ts"
 import type { PdRegion } from "../pdFormats.ts"
+import { hasQuorumOn } from "../pdQuorum.ts"
 import { clusterHealth, pdApi, print } from "../root.ts"
 import { lacksHeartbeats, silentUnderPd } from "../silentStores.ts"
 import { table } from "../table.ts"
@@ -67,16 +66,9 @@ const silentStores = Effect.gen(function* () {
   return new Set(asksStores ? yield* silentUnderPd(unheard) : unheard.map(({ store }) => store.id))
 })
 
-const roles: Readonly<Record<string, number>> = metapb.PeerRole
-
 const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
   const pending = new Set(region.pending_peers?.map(({ id }) => id))
   const down = new Set(region.down_peers?.flatMap(({ peer }) => (peer === undefined ? [] : [peer.id])))
-  const peers = region.peers.map(({ id, is_learner, role_name = "Voter" }) => ({
-    id,
-    role: is_learner === true ? metapb.PeerRole.Learner : (roles[role_name] ?? metapb.PeerRole.Voter)
-  }))
-  const isUp = (id: number) => region.peers.some((peer) => peer.id === id && !silent.has(peer.store_id))
   return {
     id: region.id,
     start: Buffer.from(region.start_key, "hex"),
@@ -85,7 +77,7 @@ const shownOf = (region: PdRegion, silent: ReadonlySet<number>): Shown => {
     confVer: region.epoch.conf_ver ?? 0,
     leaderStoreId: region.leader?.store_id,
     isLeaderSilent: region.leader?.store_id !== undefined && silent.has(region.leader.store_id),
-    hasQuorum: isQuorum(confStateOf({ peers }), isUp),
+    hasQuorum: hasQuorumOn(region, (storeId) => !silent.has(storeId)),
     stores: region.peers.map(({ id, is_learner, role_name, store_id }) => {
       const marks = [
         is_learner === true ? "learner" : role_name === undefined || role_name === "Voter" ? "" : role_name,

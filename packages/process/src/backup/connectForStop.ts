@@ -1,5 +1,6 @@
 /** The calls of stopWithBackup.ts over the network, with the TLS settings of `Security`. */
 import { makePdClient, type PdClient } from "@reefkv/client/internal"
+import { confStateOf } from "@reefkv/core/internal/quorum"
 import { GrpcCode, makeGrpcChannel, Security } from "@reefkv/grpc"
 import { backuppb, EMPTY, type Method, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -53,10 +54,10 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
         for (let start = EMPTY; ;) {
           const page = yield* pd.scanRegions({ start, end: EMPTY }, regionsPerCall, deadlineMs)
           for (const { leader, region } of page) {
-            const voters = region.peers.flatMap(({ role, storeId }) =>
-              role === metapb.PeerRole.Learner ? [] : storeId
-            )
-            found.push({ voters, leader: leader?.storeId ?? 0 })
+            const configuration = confStateOf({
+              peers: region.peers.map(({ role, storeId }) => ({ id: storeId, role }))
+            })
+            found.push({ configuration, leader: leader?.storeId ?? 0 })
           }
           start = page.at(-1)?.region.endKey ?? EMPTY
           if (start.length === 0) return found

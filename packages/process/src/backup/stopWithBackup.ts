@@ -12,6 +12,7 @@
  * 4. The process *seals* the stores. Those that run on cannot flush without a quorum, but their processes see the seal
  *    when they stop, however much later (`NodeStops.ts` of @reefkv/server).
  */
+import { type confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
 import { backuppb } from "@reefkv/wire"
 import { Effect, Schedule, type Scope } from "effect"
 
@@ -39,9 +40,9 @@ export interface StoppingCluster {
   readonly stores: Effect.Effect<ReadonlyArray<KnownStore>, string>
   /** The result of the last successful `stores`. */
   readonly lastStores: () => ReadonlyArray<KnownStore>
-  /** The store ids of each region's voters and leader. */
+  /** Each region's members and leader, by their store ids. */
   readonly regions: Effect.Effect<
-    ReadonlyArray<{ readonly voters: ReadonlyArray<number>; readonly leader: number }>,
+    ReadonlyArray<{ readonly configuration: ReturnType<typeof confStateOf>; readonly leader: number }>,
     string
   >
   readonly schedulers: Effect.Effect<ReadonlyArray<{ readonly address: string; readonly answers: boolean }>, string>
@@ -85,7 +86,7 @@ const leavesQuorum = Effect.fnUntraced(function* (cluster: StoppingCluster, self
   const [schedulers, regions] = yield* Effect.all([cluster.schedulers, cluster.regions], { concurrency: 2 })
   return (
     isMajority(schedulers, ({ address, answers }) => answers && !isLeaving(address)) &&
-    regions.every(({ voters }) => isMajority(voters, (id) => staying.has(id)))
+    regions.every(({ configuration }) => isQuorum(configuration, (id) => staying.has(id)))
   )
 })
 

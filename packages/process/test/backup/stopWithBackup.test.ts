@@ -31,7 +31,9 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
   const seenBy = (id) => ({
     stores: ofLeader(() => stores),
     lastStores: () => stores,
-    regions: ofLeader(() => regions.map((voters) => ({ voters, leader: leaderOf(voters) }))),
+    regions: ofLeader(() =>
+      regions.map((voters) => ({ configuration: { voters, votersOutgoing: [] }, leader: leaderOf(voters) }))
+    ),
     schedulers: ofLeader(() => ids.map((one) => ({ address: `node${one}`, answers: up.has(one) }))),
     flush,
     note: (store, step, stopId = 0) =>

@@ -9,7 +9,7 @@ import type { StoreInfo } from "../cluster/StoreInfo.ts"
 import { count, listOf } from "../common/words.ts"
 import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
 import type { Problem } from "../contract/Problem.ts"
-import { Affected } from "./regionProblems.ts"
+import { Affected, hasQuorum } from "./regionProblems.ts"
 
 /**
  * The number of failure domains that a region needs to survive the loss of one domain. With only two domains, one of
@@ -50,13 +50,12 @@ export const findLocationProblems = (
     const names = new Set<string>()
     unreported = unreported.filter(({ meta }) => {
       const voters = meta.peers.filter(isVoter).map(({ storeId }) => storeId)
-      const domain = voters.length < domainsNeeded ? undefined : majorityOf(voters.map(domainOf))
+      const storesIn = (name: string) => voters.filter((id) => domainOf(id) === name)
+      const isNeeded = (name: string | undefined) => name !== undefined && !hasQuorum(meta.peers, storesIn(name))
+      const domain = voters.length < domainsNeeded ? undefined : voters.map(domainOf).find(isNeeded)
       if (domain === undefined) return true
       names.add(domain)
-      affected.add(
-        meta.id,
-        voters.filter((id) => domainOf(id) === domain)
-      )
+      affected.add(meta.id, storesIn(domain))
       return false
     })
     if (affected.total === 0) continue
@@ -76,9 +75,3 @@ export const findLocationProblems = (
   }
   return found
 }
-
-/** The failure domain whose loss would leave the region without a majority. */
-const majorityOf = (domains: ReadonlyArray<string | undefined>): string | undefined =>
-  domains.find(
-    (domain) => domain !== undefined && domains.filter((other) => other === domain).length * 2 >= domains.length
-  )

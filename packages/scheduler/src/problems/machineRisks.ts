@@ -7,7 +7,7 @@ import { metapb, type StoreId } from "@reefkv/wire"
 import { isVoter } from "../cluster/RegionInfo.ts"
 import { count, listOf } from "../common/words.ts"
 import { type Problem, type ProblemKind, problemSeverities } from "../contract/Problem.ts"
-import { Affected } from "./regionProblems.ts"
+import { Affected, hasQuorum } from "./regionProblems.ts"
 
 /**
  * True for the kinds of problem which say that the loss of one machine would stop the cluster or some of its regions.
@@ -119,7 +119,7 @@ export const findReplicaRisks = (
     const voters = peers.filter(isVoter).map(({ storeId }) => storeId)
     for (const { affected, ids } of shared) {
       const own = voters.filter((storeId) => ids.has(storeId))
-      if (own.length > 1 && own.length * 2 >= voters.length) affected.add(id, own)
+      if (own.length > 1 && !hasQuorum(peers, own)) affected.add(id, own)
     }
   }
   const kind = "replicas-on-one-machine"

@@ -29,7 +29,8 @@ export class Affected {
   }
 }
 
-const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray<StoreId>): boolean =>
+/** True if the replicas on the stores other than `lost` are a quorum. */
+export const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray<StoreId>): boolean =>
   lost.length === 0 ||
   isQuorum(confStateOf({ peers }), (id) => peers.some((peer) => peer.id === id && !lost.includes(peer.storeId)))
 

@@ -9,8 +9,8 @@ const region = (id, voters, learners = []) =>
   metapb.Region.create({
     id,
     peers: [
-      ...voters.map((storeId) => metapb.Peer.create({ storeId })),
-      ...learners.map((storeId) => metapb.Peer.create({ storeId, role: metapb.PeerRole.Learner }))
+      ...voters.map((storeId) => metapb.Peer.create({ id: 100 + storeId, storeId })),
+      ...learners.map((storeId) => metapb.Peer.create({ id: 100 + storeId, storeId, role: metapb.PeerRole.Learner }))
     ]
   })
 

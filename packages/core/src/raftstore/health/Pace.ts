@@ -7,6 +7,8 @@
  * store slow, and does not move the leaders back.
  */
 import type { metapb, StoreId } from "@reefkv/wire"
+import { isQuorum } from "../../raft/isQuorum.ts"
+import { confStateOf } from "../codec/confState.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { Health } from "./Health.ts"
 
@@ -103,7 +105,7 @@ export class Pace {
     const faster = voters.filter(
       ({ storeId }) => !this.lost.includes(storeId) && this.isMuchFaster(delayOf(storeId), delayOf(of))
     )
-    return 2 * faster.length > voters.length ? faster : []
+    return isQuorum(confStateOf({ peers: voters }), (id) => faster.some((one) => one.id === id)) ? faster : []
   }
 
   private isMuchFaster(oneMs: number | undefined, thanMs: number | undefined): boolean {

@@ -1,4 +1,5 @@
 import { equalBytes, type metapb, type PeerId } from "@reefkv/wire"
+import { isQuorum } from "../../raft/isQuorum.ts"
 import { confStateOf } from "../codec/confState.ts"
 
 /** The hashes that the replicas of a region have reported for one log index. See command/consistency/rounds.ts. */
@@ -52,12 +53,9 @@ export class HashRound {
    * its new voters.
    */
   get majority(): Uint8Array | undefined {
-    const { voters, votersOutgoing } = confStateOf(this.region)
     const { reports } = this
-    const isShared = (hash: Uint8Array, ids: ReadonlyArray<PeerId>): boolean =>
-      reports.filter((one) => ids.includes(one.peer.id) && equalBytes(one.hash, hash)).length * 2 > ids.length
-    return reports.find(
-      ({ hash }) => isShared(hash, voters) && (votersOutgoing.length === 0 || isShared(hash, votersOutgoing))
-    )?.hash
+    const hasReported = (id: PeerId, hash: Uint8Array): boolean =>
+      reports.some((one) => one.peer.id === id && equalBytes(one.hash, hash))
+    return reports.find(({ hash }) => isQuorum(confStateOf(this.region), (id) => hasReported(id, hash)))?.hash
   }
 }
