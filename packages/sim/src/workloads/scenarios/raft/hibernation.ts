@@ -50,6 +50,21 @@ const leaderLost = (what: string, lose: (s: Steps, store: SimStore) => void): Sc
 })
 
 export const hibernation: Scenarios = {
+  "hibernating-leader-splits": {
+    what: "a leader that hibernates when its split check ends sends the split again if the first appends are lost",
+    options: { store: { ...sleepy, regionMaxBytes: 3_000, regionSplitBytes: 2_000, splitCheckIntervalMs: 5_000 } },
+    plot: (s, { store }) => {
+      const { handle } = store.running!
+      s.until("a round of checks has just passed", () => handle.nextSplitCheckMs - handle.nowMs > 4_500)
+      s.fill("w", 40, 100)
+      asleep(s)
+      const lost = s.wires.lose(isAppend)
+      s.until("the split is proposed", () => s.countOf("SplitProposed") > 0)
+      s.forMs(electionMs / 2)
+      lost.end()
+      s.until("the region is split", () => s.countOf("SplitApplied") > 0, 5 * electionMs)
+    }
+  },
   hibernate_idle: {
     what: "a hibernating group sends no messages and keeps its leader; a write wakes it",
     options: { store: sleepy },
