@@ -7,6 +7,7 @@ import type { Rng, World } from "@reefkv/sim-world/internal"
 import { Cluster, LateRequests } from "@reefkv/sim-world/internal"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
 import { leaseChecks } from "./checkers/leases/index.ts"
+import { whyOversized } from "./checkers/oversizedRegions.ts"
 import { PendingCounts } from "./checkers/PendingCounts.ts"
 import { TransactionRecords } from "./checkers/TransactionRecords.ts"
 import { untilFinishedOrNamed } from "./checkers/wantedChanges.ts"
@@ -17,6 +18,8 @@ import { whyNotSettled } from "./workloads/settled.ts"
 
 const startMaxMs = 30_000
 const lastOperationsMaxMs = 20_000
+/** A store waits ten intervals of the split check before it repeats a check, and a split can need another one. */
+const lastSplitChecksMax = 25
 const lastAnswersMaxMs = 5_000
 /**
  * How long the stores' background tasks may take to end. The slowest is the stream of a dropped snapshot, which lasts
@@ -149,9 +152,9 @@ export class Run {
     this.askAllClients()
     this.touchAllKeys()
     this.until(
-      "the cluster is at rest again, and nothing is left behind",
-      () => whyNotSettled(cluster) ?? whyLeftOver(cluster.stores),
-      lastOperationsMaxMs
+      "the cluster is at rest again, nothing is left behind, and no region is too large",
+      () => whyNotSettled(cluster) ?? whyLeftOver(cluster.stores) ?? whyOversized(cluster),
+      lastOperationsMaxMs + lastSplitChecksMax * options.store.splitCheckIntervalMs
     )
     untilFinishedOrNamed(this)
     // Requests that a workload sent directly to a store can still wait for their deadline.

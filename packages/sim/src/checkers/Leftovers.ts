@@ -26,7 +26,7 @@ export const whyLeftOver = (stores: ReadonlyArray<SimStore>): string | undefined
  * Runs `look`, and returns undefined if the data cannot be read. Unreadable data is not a leak, and other checkers
  * report it.
  */
-const unlessUnreadable = (look: () => string | undefined): string | undefined => {
+export const unlessUnreadable = (look: () => string | undefined): string | undefined => {
   try {
     return look()
   } catch (error) {

@@ -128,6 +128,7 @@ const tickLeader = (store: StoreState, peer: Peer, splitChecks: boolean, logGc: 
     heartbeatNow(store, peer)
     measureIfWorth(store, peer)
   }
+  if (splitChecks) peer.size.onCheckInterval()
   if (splitChecks && (peer.size.needsSplitCheck(config, nowMs) || awaitsMeasurement(peer))) {
     startSplitCheck(store, peer, "size")
   }

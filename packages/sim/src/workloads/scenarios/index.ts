@@ -60,6 +60,7 @@ import { staging } from "./snapshots/staging.ts"
 import { transfers } from "./snapshots/transfers.ts"
 import { earlyChildren } from "./splits/earlyChild.ts"
 import { splits } from "./splits/faults.ts"
+import { forgottenSplits } from "./splits/forgotten.ts"
 import { idsAndEpochs } from "./splits/idsAndEpochs.ts"
 import { blocks } from "./transactions/blocks.ts"
 import { cachedVersions } from "./transactions/cachedVersions.ts"
@@ -80,6 +81,7 @@ import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
   splits,
+  forgottenSplits,
   earlyChildren,
   mergeOrders,
   mergeRaces,
