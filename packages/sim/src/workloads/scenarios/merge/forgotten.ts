@@ -1,7 +1,8 @@
-/** Scenarios in which a frozen source misses the end of its merge, and no store can tell it the outcome. */
+/** Scenarios in which a replica misses a merge or its end, and no store can tell it the outcome. */
+import type { SimStore } from "@reefkv/sim-world/internal"
 import { electionMs, type Scenario, type Scenarios } from "../calm.ts"
 import { giveUp } from "../damage/lostQuorum.ts"
-import { heartbeatOf } from "../steps.ts"
+import { heartbeatOf, type Steps } from "../steps.ts"
 import { isOfType, Merging, Type } from "./merging.ts"
 
 const afterTombstonesLeft = (what: string, splitKeys: ReadonlyArray<string>): Scenario => ({
@@ -26,7 +27,73 @@ const afterTombstonesLeft = (what: string, splitKeys: ReadonlyArray<string>): Sc
   }
 })
 
+/** Moves the region to the spare stores, and removes the stores that have seen its merges from the cluster. */
+const loseWitnesses = (s: Steps, key: string, spares: ReadonlyArray<SimStore>): void => {
+  const witnesses = s.membersOf(s.region(key))
+  for (const spare of spares) s.addCaughtUp(key, spare)
+  for (const store of witnesses) s.removePeer(key, store)
+  giveUp(s, witnesses)
+}
+
 export const forgottenMerges: Scenarios = {
+  "merge/missed-entirely": {
+    what: "a replica that was away during the whole merge is destroyed, although the tombstones have left the cluster",
+    options: { stores: 7 },
+    plot: (s, { spares: [first, ...others] }) => {
+      const m = Merging.ofTwo(s)
+      const away = m.bystander
+      s.kill(away)
+      for (const key of [m.from, m.into]) {
+        s.addCaughtUp(key, first)
+        s.removePeer(key, away)
+      }
+      m.complete()
+      loseWitnesses(s, m.into, others)
+      s.start(away)
+      m.untilGone()
+      s.addCaughtUp(m.from, away)
+      s.holds(away, m.from, m.from)
+    }
+  },
+  "merge/missed-with-the-next-one": {
+    what: "a frozen source and its target are both destroyed, if the target has merged too and the tombstones have left",
+    options: { stores: 7 },
+    plot: (s, { spares: [first, ...others] }) => {
+      s.splitInto("zz")
+      const m = Merging.ofTwo(s)
+      const away = m.bystander
+      const lagging = m.commitWithout(away)
+      s.kill(away)
+      lagging.end()
+      for (const key of [m.into, "zz"]) {
+        s.addCaughtUp(key, first)
+        s.removePeer(key, away)
+      }
+      const next = new Merging(s, m.into, "zz")
+      next.complete()
+      loseWitnesses(s, "zz", others)
+      s.start(away)
+      next.untilGone()
+      m.untilGone()
+      s.addCaughtUp(m.from, away)
+      s.holds(away, m.from, m.from)
+    }
+  },
+  "merge/unknown-target-lives": {
+    what: "a lagging replica stays if its region has only keys of a merge's source left, although the scheduler does not know it",
+    plot: (s) => {
+      const m = Merging.ofTwo(s, ["z", "a"])
+      const away = m.bystander
+      const lagging = m.commitWithout(away)
+      const { peerId } = s.status(away, m.targetId)!
+      s.hand((frame) => (heartbeatOf(frame) === m.targetId ? "lose" : "pass"))
+      s.split("t")
+      s.until("the scheduler has lost the target", () => s.knownRegion(m.targetId) === undefined)
+      s.forMs(50 * electionMs)
+      s.assert(s.status(away, m.targetId)?.peerId === peerId, "the replica was destroyed")
+      lagging.end()
+    }
+  },
   "merge/tombstones-have-left": afterTombstonesLeft(
     "a frozen source is destroyed, although every store with its tombstone has left the cluster",
     []
