@@ -94,6 +94,33 @@ export const olderCopies: Scenarios = {
       untilRepaired(s, store, { a: "2" })
     }
   },
+  "slow-registration-is-no-older-copy": {
+    what: "a store keeps running if it registers slowly with a scheduler that has forgotten its run, and takes writes meanwhile",
+    plot: (s, { followers: [store] }) => {
+      const { network, scheduler } = s.cluster
+      const [process] = scheduler.processes
+      const writeFor = (ms: number): void => {
+        for (let left = ms; left > 0; left -= 50) {
+          s.put("k", String(left))
+          s.forMs(50)
+        }
+      }
+      const copy = process!.disk.disk.fork()
+      s.restart(store)
+      writeFor(reportedMs)
+      process!.kill(false)
+      process!.disk.putBack(copy)
+      process!.start()
+      for (const label of ["PutStore", "PutStore answer", undefined]) {
+        let held = 0
+        s.hand((frame) => (label !== undefined && frame.label === label && ++held > 0 ? "hold" : "pass"))
+        network.release()
+        s.until(`${label} is held`, () => label === undefined || held > 0)
+        writeFor(600)
+      }
+      s.assert(store.running?.handle.phase === "running", "the store has stopped")
+    }
+  },
   "older-copy-found-by-leaders": {
     what: "leaders find a copy that is younger than the last mark which the scheduler received",
     plot: (s, { followers: [store] }) => {
