@@ -25,6 +25,7 @@ interface Running {
   readonly desc: string
   readonly steps: ReadonlyArray<string>
   readonly plan: ReadonlyArray<Step>
+  readonly hadOneVoter: boolean
   /** The time when the operator started, or when a snapshot of its region last made progress. */
   sinceMs: number
   done: number
@@ -89,7 +90,8 @@ export class Operators implements Checker {
         const other = this.running.get(regionId)
         if (other !== undefined) this.world.fail(`region ${regionId} has two operators: ${other.desc} and ${desc}`)
         this.started++
-        this.running.set(regionId, { operatorId, desc, steps, plan, sinceMs: this.world.nowMs, done: 0 })
+        const hadOneVoter = this.regions.get(regionId)?.region.peers.filter(votes).length === 1
+        this.running.set(regionId, { operatorId, desc, steps, plan, hadOneVoter, sinceMs: this.world.nowMs, done: 0 })
         this.judgePlan(event)
         return
       }
@@ -130,7 +132,8 @@ export class Operators implements Checker {
    *
    * - The region has at least as many voters as at the start, or at least the configured number.
    * - The region tolerates at least as many failures as at the start or at the end, whichever is less.
-   * - If three or more voters are wanted, the region has two voters only if it started with two.
+   * - If three or more voters are wanted, the region has two voters only if it started with two, or if its only voter
+   *   is replaced. Every change from one voter to another needs both for a moment.
    */
   private judgePlan(event: Started): void {
     const { desc, plan, regionId, steps } = event
@@ -172,7 +175,7 @@ export class Operators implements Checker {
       if (tolerated(count) < least) this.world.fail(`"${steps[at]}" leaves ${count} voters: ${what()}`)
       // Without joint conf changes the region has two voters for a moment. The next step must promote the third.
       const isShort = !useJointConsensus && plan[at + 1]?.type === "promoteLearner"
-      if (count === 2 && atStart !== 2 && votersWanted > 2 && !isShort) {
+      if (count === 2 && atStart !== 2 && !(atStart === 1 && voters.size === 1) && votersWanted > 2 && !isShort) {
         this.world.fail(`"${steps[at]}" leaves two voters, so the failure of one store stops the region: ${what()}`)
       }
     }
@@ -197,7 +200,7 @@ export class Operators implements Checker {
         `"${event.step}" is sent to store ${toStoreId}, but store ${known.leaderStoreId} leads region ${regionId}`
       )
     }
-    this.judgeLoss(desc, event.step, step, known?.region)
+    this.judgeLoss(desc, event.step, step, known?.region, running?.hadOneVoter === true)
     const voting = step.type === "promoteLearner" ? [step] : step.type === "enterJoint" ? step.promote : []
     for (const replica of step.type === "addLearner" ? [step] : voting) {
       if (this.options.isLeaving(replica.storeId)) {
@@ -211,11 +214,20 @@ export class Operators implements Checker {
     }
   }
 
-  /** Checks the step against the region's current voters, which may have changed since the plan was made. */
-  private judgeLoss(desc: string, text: string, step: Step, region: metapb.Region | undefined): void {
+  /**
+   * Checks the step against the region's current voters, which may have changed since the plan was made. The replacement
+   * of an only voter may go back from two voters to one.
+   */
+  private judgeLoss(
+    desc: string,
+    text: string,
+    step: Step,
+    region: metapb.Region | undefined,
+    hadOneVoter: boolean
+  ): void {
     if (region === undefined || !isOwn(desc)) return
     const voters = new Set(region.peers.filter(votes).map(({ id }) => id))
-    const atStart = voters.size
+    const atStart = hadOneVoter && voters.size === 2 ? 1 : voters.size
     if (step.type === "removePeer") voters.delete(step.peerId)
     else if (step.type === "enterJoint") {
       for (const { peerId } of step.promote) voters.add(peerId)

@@ -1,4 +1,5 @@
 /** Scenarios that check that a damaged replica is replaced in any state of its Raft group. */
+import { EngineError } from "@reefkv/engine"
 import type { SimStore } from "@reefkv/sim-world/internal"
 import type { Scenario, Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
@@ -134,6 +135,27 @@ export const replacement: Scenarios = {
   ),
   "found/damaged-on-a-live-store-of-4": replacedOf(4, "a damaged replica on a live store is replaced on another store"),
 
+  "found/only-voter-is-read-during-its-repair": {
+    what: "a damaged only voter keeps serving while its learner replaces it, although each read meets the damage again",
+    options: { stores: 2 },
+    plot: (s, { store, region, followers: [learner] }) => {
+      s.put("k", "v")
+      s.holds(learner, "k", "v")
+      const { router } = victim(s, store).running!
+      // A corrupt file, a corrupt value, or a corrupt log entry.
+      const where = s.rng.pick([{}, { cf: "default", key: bytesOf("k") } as const, { groupId: region.id }])
+      const error = new EngineError({ reason: "corrupt", message: "a wrong checksum", ...where })
+      s.haltScheduling(false)
+      for (let ms = 0; s.status(learner, region.id)!.role !== "leader"; ms++) {
+        s.assert(ms < 5_000, "the learner does not take over")
+        s.assert(s.status(store, region.id)?.role !== "damaged", "the voter has halted while it was needed")
+        s.world.after(0, store.host, () => router.onDamage(error, region.id))
+        s.forMs(1)
+      }
+      s.until("the damaged replica is removed", () => s.status(store, region.id)?.peerId !== peerOn(region, store)!.id)
+      s.mustGet("k", "v")
+    }
+  },
   "found/damage-report-of-the-replaced-peer": {
     what: "a healthy replica is not removed because its store reported the damage of the replica before it",
     options: { store: { scrubIntervalMs: 50 } },
