@@ -249,6 +249,48 @@ export const inRepair: MutantsByName = {
     from: "peerId < this.report.forgottenBelow",
     to: "peerId < 0"
   },
+  "registration-with-an-old-mark": {
+    what: "a store compares the scheduler's mark with its own mark from before the request, and ends as an older copy",
+    workload: "scenario/slow-registration-is-no-older-copy",
+    in: "onRunUnknown",
+    from: "({ ...run.report, highestId: rejected.highestId })",
+    to: "rejected"
+  },
+  "only-voter-forgets-its-role": {
+    what: "a damaged only voter halts or stops its store as soon as its successor votes",
+    workload: "scenario/found/only-voter-is-read-during-its-repair",
+    in: "contain",
+    from: "store.servedDamage.has(one?.regionId ?? 0)",
+    to: "false"
+  },
+  "frozen-rival-keeps-running": {
+    what: "a frozen replica that a recovery has passed over can still be forced by a late request",
+    workload: "scenario/lost-quorum/late-keep-of-a-frozen-source",
+    in: "discard",
+    from: "wrongRows !== undefined",
+    to: "false"
+  },
+  "missed-merge-stays": {
+    what: "only a frozen replica checks whether other regions have all its keys",
+    workload: "scenario/merge/missed-entirely",
+    in: "askSchedulerIfStale",
+    from: "(peer.isInitialized)",
+    to: "(peer.freeze !== undefined)"
+  },
+  "superseded-without-its-sources": {
+    what: "a lagging replica is destroyed although its region still has keys that it got from a merge",
+    workload: "scenario/merge/unknown-target-lives",
+    in: "destroyIfSuperseded",
+    from: "source === undefined",
+    to: "true"
+  },
+  "former-leader-forgets-the-split": {
+    what: "a peer that does not lead when its split check ends never checks the region again",
+    workload: "scenario/split-check-outlives-the-leadership",
+    in: "startSplitCheck",
+    from: "splitKeys.length > 0 ||",
+    to: "(splitKeys.length > 0 && peer.isLeader) ||"
+  },
   "lost-entries-unnoticed": {
     what: "a follower goes on although its log lacks entries that it has acknowledged",
     workload: "scenario/older-copy-found-by-leaders",

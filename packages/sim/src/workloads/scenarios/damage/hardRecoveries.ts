@@ -9,7 +9,7 @@ import { destroy, runCommand } from "../../recovery/runCommand.ts"
 import { buryMember, keepAlone } from "../../recovery/schedulers.ts"
 import { simAccess } from "../../recovery/simAccess.ts"
 import { electionMs, type Scenarios } from "../calm.ts"
-import { Merging } from "../merge/merging.ts"
+import { isRaftOf, Merging } from "../merge/merging.ts"
 import { addLearner, addVoter, bytesOf, change, peerOn, remove, type Steps } from "../steps.ts"
 import { giveUp, recover, writeUnrecorded } from "./lostQuorum.ts"
 import { loseRow, perform, withDigests } from "./lostWrites.ts"
@@ -293,6 +293,48 @@ export const hardRecoveries: Scenarios = {
       // The first request only makes the store apply its log.
       for (let requests = 0; requests < 2; requests++) {
         const answer = askStore(s, wrong, { type: "keepAlone", regionId: id, epoch, next, term })
+        s.assert(answer._tag === "RecoveryRefused", "two replicas of the region are forced")
+        s.forMs(20)
+      }
+      s.mustGet("k", "v")
+    }
+  },
+  "lost-quorum/late-keep-of-a-frozen-source": {
+    what: "a late request does not force a frozen replica that a second run has passed over, also after its store restarts",
+    options: withDigests({ scrubIntervalMs: 50 }, 5),
+    plot: (s, { store: lost, followers: [wrong, third], spares: [intact] }) => {
+      s.put("k", "v")
+      s.removePeer("k", third)
+      s.addPeer("k", intact, metapb.PeerRole.Learner)
+      s.holds(intact, "k", "v")
+      s.splitInto("m")
+      for (const key of ["k", "z"]) s.transferLeader(key, lost)
+      const merging = new Merging(s, "k", "z")
+      const { sourceId, targetId } = merging
+      for (const id of [sourceId, targetId]) s.untilReplicated(id)
+      s.until("the check after the start has ended", () => wrong.running!.handle.isVerified)
+      // The voter gets the longer log of the source, and the learner gets the longer log of the target.
+      const sourceCut = s.wires.lose(isRaftOf(sourceId, intact))
+      merging.orderUntil("the voter is frozen", () => merging.isFrozenOn(wrong))
+      const targetCut = s.wires.lose(({ regionId }, from, to) => regionId === targetId && [from, to].includes(wrong))
+      s.ask(lost, merging.target, { type: "consistencyCheck" })
+      s.forMs(10)
+      giveUp(s, [lost])
+      sourceCut.end()
+      s.wires.lose(({ regionId }, from, to) => regionId === sourceId && [from, to].includes(wrong))
+      s.forMs(4 * electionMs)
+      const { kept } = runCommand(s, dryRun(simAccess(s), [lost.storeId]))
+      const first = kept.find(({ regionId }) => regionId === sourceId)
+      s.assert(first?.storeId === wrong.storeId, "the first run does not choose the longer log")
+      const { epoch, nextEpoch: next, term } = first!
+      perform(s, victim(s, wrong), wrong.disk.loseWrite("default", bytesOf("k"), bytesOf("older")))
+      s.until("the lost write is found", () => s.status(wrong, sourceId)?.mismatch !== undefined)
+      recoverWithout(s, [lost])
+      if (s.rng.chance(0.5)) s.restart(wrong)
+      targetCut.end()
+      s.until("the outdated replica of the target is gone", () => s.status(wrong, targetId) === undefined)
+      for (let requests = 0; requests < 2; requests++) {
+        const answer = askStore(s, wrong, { type: "keepAlone", regionId: sourceId, epoch, next, term })
         s.assert(answer._tag === "RecoveryRefused", "two replicas of the region are forced")
         s.forMs(20)
       }
