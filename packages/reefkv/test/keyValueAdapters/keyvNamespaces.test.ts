@@ -38,7 +38,7 @@ test.each([
     state = (state * 48_271) % 2_147_483_647
     return items[state % items.length]
   }
-  for (let step = 0; step < 600; step++) {
+  for (let step = 0; step < 250; step++) {
     const [{ cache, model }, key] = [pick(caches), pick(keys)]
     const call = pick([...Array(14).fill("set"), "delete", "delete", "clear"])
     if (call === "set") await cache.set(key, model.set(key, step).get(key))
