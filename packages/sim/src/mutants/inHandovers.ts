@@ -45,7 +45,7 @@ export const inHandovers: MutantsByName = {
     what: "a standby applies only the log",
     workload: "deploys",
     in: "Follower.catchUp",
-    from: "if (hasRawKeys) yield* adoptRawKeys(this.parts.endpoint, this.stateOf(timeline))"
+    from: "yield* adoptRawKeys(this.parts.endpoint, this.stateOf(timeline))"
   },
   "unsent-writes-vanish": {
     what: "a holder that was superseded drops its unsent writes without a copy or a warning",
