@@ -71,7 +71,7 @@ export const olderCopies: Scenarios = {
     }
   },
   "older-copy-waits-for-the-scheduler": {
-    what: "an older copy that starts while no scheduler answers elects nobody, and is replaced when one does",
+    what: "an older copy that starts while no scheduler answers elects no leader, and is replaced when one does",
     plot: (s, { store: leader, followers: [store, behind] }) => {
       const schedulers = s.cluster.scheduler.processes
       s.put("a", "1")
