@@ -2,20 +2,22 @@
  * Loads upgrades, downgrades, changes of references, bulk deletions and the repair of old queues on demand, because few
  * processes call them.
  */
+import { importCopyRows } from "../collections/bulk/copyFrom.ts"
 import { importLoadRows } from "../collections/bulk/loadRowsOnDemand.ts"
 import { importGrouping } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
+import { importPassingFields } from "../schemas/passingFieldsOnDemand.ts"
 
 type Changes = typeof import("./rareChanges.ts")
 
 let loaded: Changes | undefined
 
 /**
- * Also loads the steps of the `Indexer`, `load` and `groupBy`. A simulation calls this function before its first run,
+ * Also loads the other code that is imported on demand. A simulation calls this function before its first run,
  * because virtual time does not wait for an import.
  */
 export const loadChanges = async (): Promise<Changes> => {
-  await Promise.all([loadIndexSteps(), importLoadRows(), importGrouping()])
+  await Promise.all([loadIndexSteps(), importLoadRows(), importCopyRows(), importGrouping(), importPassingFields()])
   loaded ??= await import("./rareChanges.ts")
   return loaded
 }

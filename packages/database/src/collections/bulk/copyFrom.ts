@@ -1,0 +1,54 @@
+/**
+ * Checks a call of `copyFrom`, and gives it its place among the other calls. The code that copies is imported on
+ * demand, because most programs never call it.
+ */
+import { checkOptions } from "@reefkv/client/internal"
+import { rowsOf, shown } from "@reefkv/format"
+import { errorIn } from "../../errors/errors.ts"
+import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
+import { type CopySource, copySource } from "../rows/ReadAccess.ts"
+import type { AnyCollection } from "../shapes/shapes.ts"
+import type { Destination, Options, Write } from "./copyRows.ts"
+
+type Module = typeof import("./copyRows.ts")
+
+let loaded: Module | undefined
+
+export const importCopyRows = async (): Promise<Module> => {
+  loaded ??= await import("./copyRows.ts")
+  return loaded
+}
+
+export const copyFrom = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
+  const { definition } = to
+  const source = checkedSource(definition, table, options)
+  const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
+  // Request the view before this call joins the transaction's queue of calls. A transaction's view waits for all
+  // earlier calls, so it would otherwise wait for this call.
+  const viewing = source.access.view?.()
+  const copy = async (write: Write): Promise<number> =>
+    (loaded ?? (await importCopyRows())).copyRows({ to, source, sourceRange, viewing, options }, write)
+  try {
+    return await to.inOrder(claimOf(rowsOf(definition.name), range), copy)
+  } finally {
+    const view = await viewing
+    view?.release?.()
+  }
+}
+
+const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, options: Options): CopySource => {
+  const source = (table as { readonly [copySource]?: () => CopySource } | undefined)?.[copySource]?.()
+  if (source === undefined) throw errorIn(name, "copyFrom needs the table to copy from, such as before.in(orders)")
+  checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
+  const { overwrite = false } = options
+  if (typeof overwrite !== "boolean")
+    throw errorIn(name, `copyFrom: overwrite must be true or false, got ${shown(overwrite)}`)
+  checkBoundsSet(name, "copyFrom", options)
+  const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
+  if (own !== others)
+    throw errorIn(
+      name,
+      `copyFrom: the source has keys of [${others}], and this collection of [${own}]. List its rows, and put them with their new keys`
+    )
+  return source
+}
