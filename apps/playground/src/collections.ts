@@ -21,9 +21,13 @@ const cities = collection("demo_cities", {
   index: ["city", "code"]
 })
 
-/** Writes nothing if either name is in use: the user may have edited the rows, or have a collection of that name. */
+/** Writes no rows if either name is in use: the user may have edited the rows, or have a collection of that name. */
 export const fillCollections = async (db: Database, all: Iterable<City>): Promise<void> => {
-  for (const { name } of [countries, cities]) if ((await readShape(db.raw.snapshot(), name)) !== undefined) return
+  const shapes = await Promise.all([countries, cities].map(({ name }) => readShape(db.raw.snapshot(), name)))
+  // Release 0.13 has filled both collections, but without indexes. An index that the user has dropped stays dropped.
+  if (shapes.every((shape) => shape !== undefined && (shape.dropped ?? []).length === 0))
+    await Promise.all([db.indexed(countries), db.indexed(cities)])
+  if (shapes.some((shape) => shape !== undefined)) return
   const large: Array<City> = []
   for (const city of all) if (city.population >= populationMin) large.push(city)
   large.sort((a, b) => b.population - a.population)

@@ -1,5 +1,6 @@
 /** The sample collections never overwrite what a user has stored. */
 import { expect, test } from "bun:test"
+import { readShape } from "@reefkv/database/internal/rows"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { fillCollections } from "../src/collections.ts"
 
@@ -26,4 +27,21 @@ test("a user's collection of the same name is left alone", async () => {
   await mine.put([1], "mine")
   await fillCollections(db, sample)
   expect([await mine.get([1]), await db.in(countries).count()]).toEqual(["mine", 0])
+})
+
+const indexesOf = (db) =>
+  Promise.all([cities, countries].map(async ({ name }) => (await readShape(db.raw.snapshot(), name)).index.toSorted()))
+
+test("the collections that 0.13 has filled get their indexes, and a dropped index stays dropped", async () => {
+  await using db = await open()
+  const plainCities = collection("demo_cities", { key: [Number], value: unchecked() })
+  const plainCountries = collection("demo_countries", { key: [String], value: unchecked() })
+  await db.in(plainCities).put([1], { city: "Edited", code: "PE" })
+  await db.in(plainCountries).put(["PE"], { code: "PE", country: "Peru" })
+  await fillCollections(db, sample)
+  expect(await indexesOf(db)).toEqual([["city", "code"], ["country"]])
+  expect(await db.in(cities).find({ code: "PE" }).toArray()).toEqual([[[1], { city: "Edited", code: "PE" }]])
+  await db.dropIndex(plainCities, "city")
+  await fillCollections(db, sample)
+  expect(await indexesOf(db)).toEqual([["code"], ["country"]])
 })
