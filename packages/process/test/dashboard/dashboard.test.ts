@@ -63,6 +63,21 @@ test("a key is written in a transaction: the reply names it, and the events show
     expect(detail.locks).toEqual([])
   }).pipe(Effect.scoped, Effect.runPromise))
 
+test("an invalid key is refused with a status that the page does not retry", () =>
+  Effect.gen(function* () {
+    const { schedulerAddress } = yield* startCluster
+    const url = `http://${schedulerAddress}/dashboard/api/keys`
+    for (const key of ["", "k".repeat(9_000)]) {
+      const body = JSON.stringify({ op: "get", key, isTransaction: false })
+      const post = { method: "POST", headers: { "content-type": "application/json" }, body }
+      const response = yield* Effect.promise(() => fetch(url, post))
+      expect([response.status, yield* Effect.promise(() => response.text())]).toEqual([
+        400,
+        expect.stringMatching(/the key is empty|max key size/)
+      ])
+    }
+  }).pipe(Effect.scoped, Effect.runPromise))
+
 test("a region shows its locks, and who waits for them", () =>
   Effect.gen(function* () {
     const { schedulerAddress } = yield* startCluster

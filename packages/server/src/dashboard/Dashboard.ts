@@ -9,9 +9,9 @@ import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Result, Schema, type Scope } from "effect"
 import type { ProcessEvents } from "../events/ProcessEvent.ts"
 import type { HttpHandler } from "../port/HttpServer.ts"
-import { HttpRefusal, idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
+import { idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
 import { ActionBody, carryOut } from "./actions.ts"
-import { type BrowseFailure, type Collections, collectionRoutes } from "./collectionRoutes.ts"
+import { type BrowseFailure, type Collections, collectionRoutes, refusalOf } from "./collectionRoutes.ts"
 import { compact, refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
@@ -126,11 +126,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         Effect.gen(function* () {
           const asked = yield* body(KeyBody, yield* jsonBody(request))
           if (keys === undefined) return yield* noClient
-          return compact(
-            yield* Effect.mapError(keys.run(asked), (error) =>
-              error instanceof HttpRefusal ? error : new HttpRefusal(502, error.message)
-            )
-          )
+          return compact(yield* Effect.mapError(keys.run(asked), refusalOf))
         })
     },
     /** Performs the action of a button in the dashboard. */

@@ -26,6 +26,8 @@ export interface BrowseFailure {
   readonly message: string
   /** `invalid-argument` is answered with status 400, `not-found` with 404, `in-use` with 409, and all others with 502. */
   readonly reason?: string
+  /** `too-large` is answered with status 400 for any reason, because repeating the request would not help. */
+  readonly code?: string | undefined
 }
 
 export interface Collections {
@@ -43,7 +45,8 @@ export interface Collections {
 }
 
 const statuses: Readonly<Record<string, number>> = { "invalid-argument": 400, "not-found": 404, "in-use": 409 }
-const statusOf = ({ reason = "" }: BrowseFailure): number => statuses[reason] ?? 502
+const statusOf = ({ code, reason = "" }: BrowseFailure): number =>
+  code === "too-large" ? 400 : (statuses[reason] ?? 502)
 
 export const refusalOf = (error: BrowseFailure): HttpRefusal =>
   error instanceof HttpRefusal ? error : new HttpRefusal(statusOf(error), error.message)
