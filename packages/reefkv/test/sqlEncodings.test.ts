@@ -300,3 +300,21 @@ test("Kysely's queries give the right rows", async () => {
   expect(wanted.length).toBeGreaterThan(0)
   expect(await select(text, parameters)).toEqual(wanted)
 })
+
+test("a keyword that SQLite accepts as a name is a column like any other", async () => {
+  const words = ["asc", "by", "cross", "desc", "full", "inner", "left", "natural", "right", "window"]
+  const each = (value) => Object.fromEntries(words.map((word) => [word, value]))
+  const nodes = collection("nodes", { key: [Number], value: z.object(each(z.date())) })
+  const at = new Date(midnight)
+  await db.in(nodes).put(1, each(at))
+  const ofNodes = openSql(db, [nodes])
+  for (const word of words) {
+    const start = `select ${word} = '2027-03-14' as same from nodes natural left join (select 1) where ${word} in (`
+    const parts = [start, `) and (${word} = '2027-03-14') group by ${word} order by ${word} desc`]
+    expect(await ofNodes(Object.assign(parts, { raw: parts }), [at]), word).toEqual([{ same: 1 }])
+  }
+})
+
+test("`is true` finds the rows that have a date", async () => {
+  expect(await select("select id from things where at is true order by id")).toEqual(idsWhere(({ at }) => at !== null))
+})

@@ -17,7 +17,11 @@ const numeric = /^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/
 /** A smaller number can only be a year, or a bound before all dates. */
 const firstNumberBeyondYears = 10_000
 
+/** The spellings of `toISOString` and of `date()`. In a join, `toDate` runs for each pair of rows, so they come first. */
+const usualSpelling = /^\d{4}-\d\d-\d\d(?:T(?:[01]\d|2[0-3]):\d\d:\d\d\.\d{3}Z)?$/
+
 const toDate = (cell: Cell, column: string): Cell => {
+  if (typeof cell === "string" && usualSpelling.test(cell)) return cell.endsWith("Z") ? cell : `${cell}T00:00:00.000Z`
   // A number can arrive as text, because SQLite's planner applies the column's affinity to constant arguments.
   if (typeof cell === "number" || typeof cell === "bigint" || (typeof cell === "string" && numeric.test(cell))) {
     const year = Math.trunc(Number(cell))

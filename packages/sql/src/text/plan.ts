@@ -58,7 +58,8 @@ const planComparison = (plan: Plan, { isRange, operands }: Comparison): void => 
     if (operand.parameter !== undefined) {
       for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader, isRange })
     } else if (conversion === "date") {
-      if (operand.type !== "date" && operand.type !== "null")
+      // `at is true` tests the value, and would become a comparison with a converted operand.
+      if (operand.type !== "date" && operand.type !== "null" && operand.literal !== "boolean")
         convert(plan, operand, isSqliteTime(operand) ? "strftime" : conversion, leader)
     } else if (conversion !== undefined && operand.literal === "string") convert(plan, operand, conversion, leader)
   }

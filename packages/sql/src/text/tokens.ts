@@ -33,7 +33,18 @@ const keywords: ReadonlySet<string> = new Set(
   left limit natural not on or order right select then union values when where window`.split(/\s+/)
 )
 
-const tokenOf = (source: string, offset: number): Token => {
+const joinWords = ["cross", "full", "inner", "left", "natural", "right"]
+/** The keywords that SQLite also accepts as names without quotes. */
+const softKeywords: ReadonlySet<string> = new Set(["asc", "by", "desc", "window", ...joinWords])
+
+/** Such a word is a name where an operand begins: at the start, or after a symbol or most keywords. */
+const isKeyword = (text: string, previous: Token | undefined): boolean => {
+  if (!softKeywords.has(text)) return keywords.has(text)
+  if (previous === undefined || previous.kind === "symbol") return false
+  return previous.kind !== "keyword" || isSyntax(previous, "group", "order", ...joinWords)
+}
+
+const tokenOf = (source: string, offset: number, previous: Token | undefined): Token => {
   const [text, first, end] = [folded(source), source.charAt(0), offset + source.length]
   if (first === "[") return { kind: "name", text: text.slice(1, -1), offset, end, isQuoted: true }
   if ("'\"`".includes(first)) {
@@ -42,7 +53,8 @@ const tokenOf = (source: string, offset: number): Token => {
   }
   if (text.startsWith("x'")) return { kind: "blob", text, offset, end }
   if (/^\.?\d/.test(text)) return { kind: "number", text, offset, end }
-  return { kind: keywords.has(text) ? "keyword" : /[\w\x80-\uffff]/.test(first) ? "name" : "symbol", text, offset, end }
+  if (isKeyword(text, previous)) return { kind: "keyword", text, offset, end }
+  return { kind: /[\w\x80-\uffff]/.test(first) ? "name" : "symbol", text, offset, end }
 }
 
 /** True for one of these keywords or symbols, but not for a string or a quoted name with the same text. */
@@ -78,7 +90,8 @@ export const levelsOf = (sql: string): ReadonlyArray<Tokens> => {
     } else if (text === ")" && outer.length > 0) {
       level = outer.pop()!
       level.at(-1)!.end = end
-    } else level.push(text === "?" ? { kind: "mark", text, offset, end, parameter: marks++ } : tokenOf(text, offset))
+    } else if (text === "?") level.push({ kind: "mark", text, offset, end, parameter: marks++ })
+    else level.push(tokenOf(text, offset, level.at(-1)))
   }
   return levels
 }
