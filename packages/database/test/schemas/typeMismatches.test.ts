@@ -366,7 +366,9 @@ test("an overwrite that tidies is known whatever its source is, and any other is
   let calls = 0
   const ofProgram = z.string().overwrite((text) => `${text}${calls++}`)
   const blankIsNull = z.string().overwrite((text) => text.trim() || null)
-  for (const slug of [ofProgram, ofProgram.slugify(), blankIsNull]) expect(pathsIn(z.object({ slug }), {})).toEqual([])
+  const escaping = z.string().overwrite((text) => text.trim().replaceAll("&", "&amp;"))
+  for (const slug of [ofProgram, ofProgram.slugify(), blankIsNull, escaping])
+    expect(pathsIn(z.object({ slug }), {})).toEqual([])
   expect(calls).toBe(1)
 })
 
