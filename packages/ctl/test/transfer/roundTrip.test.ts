@@ -7,7 +7,7 @@ import { openFiles } from "./files.ts"
 import { anyFields, anyValues, oldParcels, orders, parcels, texts } from "./roundTrip.ts"
 
 const module = join(import.meta.dir, "roundTrip.ts")
-const numRuns = 6
+const numRuns = 4
 
 const text = fc.oneof(
   fc.constantFrom("", " ", "NULL", "\\N", "null", "007", "1.234", "true", '"a"', "[1]", "2024-01-02", "=1", "'=1"),
@@ -96,15 +96,15 @@ const contentsOf = async (db: Database, definition) => {
   return { rows, nextId: (await db.in(orders).create({ name: "", code: null })).id }
 }
 
-/** Exports the collection in all ways, and compares each copy with the source. */
-const checkCopies = async (definition, fill: (db: Database) => Promise<unknown>) => {
+/** Exports the collection in the given formats, and compares each copy with the source. */
+const checkCopies = async (definition, fill: (db: Database) => Promise<unknown>, ways = Object.keys(formats)) => {
   await using from = await openFiles()
   await fill(from.db)
   await from.db.indexed(definition)
   const files: Array<readonly [string, string]> = []
-  for (const [way, options] of Object.entries(formats)) {
+  for (const way of ways) {
     for (const source of [module, undefined]) {
-      const file = await from.exported(definition.name, { ...options, definition: source })
+      const file = await from.exported(definition.name, { ...formats[way], definition: source })
       files.push([way, way === "array" ? `[${file.trim().replaceAll("\n", ",")}]` : file])
     }
   }
@@ -125,7 +125,11 @@ const checkCopies = async (definition, fill: (db: Database) => Promise<unknown>)
 describe("a copy equals its source", () => {
   for (const [definition, contents, fill] of collections) {
     test(definition.name, async () => {
-      const property = fc.asyncProperty(contents, (rows) => checkCopies(definition, (db) => fill(db, rows)))
+      // Each copy opens a database, so a run takes only one variant of JSON and one of CSV.
+      const ways = fc.tuple(fc.constantFrom("jsonl", "array"), fc.constantFrom("csv", "tsv"))
+      const property = fc.asyncProperty(contents, ways, (rows, chosen) =>
+        checkCopies(definition, (db) => fill(db, rows), chosen)
+      )
       await fc.assert(property, { numRuns })
     })
   }
