@@ -177,6 +177,12 @@ const rowOf = (
     version !== undefined && isFields(types) ? cellTypes.find((one) => one === types[names[at] ?? ""]) : undefined
   const isEmptyText = (at: number): boolean =>
     version === undefined && record.cells[at] === "" && record.quoted.includes(at)
+  // A program that marks its missing values writes an empty string without quotes. An empty id is still generated.
+  const isUnmarkedText = ({ at, field }: ValueColumn): boolean =>
+    version === undefined &&
+    record.cells[at] === "" &&
+    (options.nullMarker ?? noNullMarker) !== noNullMarker &&
+    !to.definition?.keyFields?.some((one) => one === field)
   const isMissing = (at: number, text: string, mayBeMissing: boolean): boolean =>
     version === undefined && !record.quoted.includes(at) && isNullMarker(text, mayBeMissing, options)
   const isOtherForm = version !== undefined && version !== (to.definition?.migrations.length ?? version)
@@ -185,7 +191,7 @@ const rowOf = (
       const { at, empty, field, isStated, isTransformed, isUnknown, marked, outline } = column
       const exported = exportedType(at)
       const type = exported ?? column.type
-      if (type === "string" && !isUnknown && isEmptyText(at)) return [""]
+      if (type === "string" && !isUnknown && (isEmptyText(at) || isUnmarkedText(column))) return [""]
       if (type === "string" ? text === "" : text.trim() === "") {
         if (field !== undefined && hasField(empties, field)) return [empties[field]]
         if (listsAllCells && field !== undefined && !hasField(types, columnOfField(field))) return []

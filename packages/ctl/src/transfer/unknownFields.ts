@@ -95,6 +95,8 @@ export class UnknownFields {
 
   private visit(outline: Outline, value: unknown): void {
     if (typeof value !== "object" || value === null || outline === anything) return
+    // A preprocessing function may need the unknown fields, for example to rename them.
+    if (this.ignoreUnknown && outline().some(({ isPreprocessed }) => isPreprocessed)) return
     if (isFields(value)) this.visitFields(outline, value)
     else this.visitElements(outline, value)
   }

@@ -217,11 +217,23 @@ test.each([
   ["\\N", "1,NULL,\\N,\\N", { name: "NULL", note: null }],
   ["NULL", '1,"NULL",\\N,NULL', { name: "NULL", zip: "\\N", note: null }],
   ["NA", "1,a,NA,NA", { name: "a", note: null }],
+  ["\\N", "1,a,,", { name: "a", zip: "", note: "" }],
+  ["none", "1,a,,", { name: "a" }],
   ["none", "1,none,\\N,NULL", { name: "none", zip: "\\N", note: "NULL" }]
 ])("with --null %s, the row %s has its missing values", async (nullMarker, row, fields) => {
   await using files = await openFiles()
   expect(await files.imported("people", `id,name,zip,note\n${row}`, { ...csv, nullMarker })).toBe(1)
   expect(await files.db.in(people).get(1)).toStrictEqual({ id: 1, ...fields })
+})
+
+test("--null changes no empty cell of an exported row or of a number", async () => {
+  await using files = await openFiles()
+  const file = "id,name,zip,balance,$version\n1,a,,,0\n2,b,,,"
+  expect(await files.imported("people", file, { ...csv, nullMarker: "NULL" })).toBe(2)
+  expect(await files.db.in(people).list().values()).toStrictEqual([
+    { id: 1, name: "a" },
+    { id: 2, name: "b", zip: "" }
+  ])
 })
 
 test("the marker of --null is refused in a required field and in a key", async () => {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { csvLines } from "../../src/transfer/writeCsv.ts"
 import { openFiles } from "./files.ts"
-import { all, events, samples } from "./unknownFields.ts"
+import { addresses, all, events, samples } from "./unknownFields.ts"
 
 const definition = join(import.meta.dir, "unknownFields.ts")
 
@@ -44,4 +44,12 @@ test("a row is checked before it has its generated id", async () => {
   expect(await files.imported("generated", '{"part":{"a":1}}\n{"part":{"a":1,"b":2}}', { definition })).toStartWith(
     '1 stored; line 2: the schema would drop "part.b"'
   )
+})
+
+test("--ignore-unknown leaves the input of a preprocessing function whole", async () => {
+  await using files = await openFiles()
+  const file = '{"id":1,"other":2,"home":{"zip":"007","floor":3}}'
+  expect(await files.imported("addresses", file, { definition })).toEndWith("add --ignore-unknown")
+  expect(await files.imported("addresses", file, { definition, ignoreUnknown: true })).toBe(1)
+  expect(await files.db.in(addresses).get(1)).toEqual({ id: 1, home: { postcode: "007" } })
 })

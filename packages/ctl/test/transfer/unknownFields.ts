@@ -51,3 +51,14 @@ export const generated = collection("generated", {
   generate: "serial",
   value: z.object({ id: z.int(), part: parts.firstMatch[0] })
 })
+
+const renamed = ({ zip, ...others }) => ({ postcode: zip, ...others })
+
+export const addresses = collection("addresses", {
+  key: [Number],
+  keyFields: ["id"],
+  value: z.object({
+    id: z.int(),
+    home: z.preprocess(renamed, z.object({ postcode: z.string().optional() })).optional()
+  })
+})

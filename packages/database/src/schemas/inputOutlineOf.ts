@@ -25,6 +25,7 @@ const outlineOf = memoized((part: Part): Outline => {
       ...option,
       part,
       ...(part.isIntersection && { isSide: true }),
+      ...(part.mayRepair && part.hasTransform && { isPreprocessed: true }),
       ...(part.hasTransform && { hasTransform: true, isTidied: part.isTidied === true })
     }))
     return options
