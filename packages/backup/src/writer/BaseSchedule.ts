@@ -194,6 +194,7 @@ export class BaseSchedule {
 
   /** Replaces the current base, whose files or log cannot be read. */
   force(): void {
+    this.parts.state.options.onDoubt?.()
     this.isForced = true
     this.hasNews = true
     this.parts.state.wake()
