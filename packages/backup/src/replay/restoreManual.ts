@@ -101,8 +101,9 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   const hasKeys = target.loader === undefined && (yield* firstKeyOf(target)) !== undefined
   const isOfOther = found?.from !== undefined && own === undefined
   // Look for a progress file even without `progressDir`, because earlier releases wrote it for every restore from a
-  // folder.
-  const inFile = path !== undefined && hasKeys && !isOfOther ? yield* readJournalFile(path, plan) : undefined
+  // folder. The target's own record comes first, because the file is ahead of a target that was put back.
+  const needsFile = hasKeys && !isOfOther && recorded === undefined
+  const inFile = path !== undefined && needsFile ? yield* readJournalFile(path, plan) : undefined
   // A target with keys is accepted only to resume this restore. Without keys, another unfinished restore is simply
   // replaced.
   if (hasKeys && recorded === undefined && inFile === undefined) {

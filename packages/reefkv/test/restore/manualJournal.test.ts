@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { backUp, restore } from "@reefkv/backup/internal"
@@ -20,6 +20,10 @@ test("a manual restore continues after the files that a mark of 0.4 counts, and 
       "restore",
       JSON.stringify({ from: folder, manual: { sha256, files: 1, items: 1 } })
     )
+    // The progress file is ahead of the mark, as after a copy of the target was put back.
+    const { files } = JSON.parse(readFileSync(join(folder, "manifest.json"), "utf8")).backup
+    const lines = [{ backup: sha256, keyspace: "DEFAULT" }, ...files].map((line) => JSON.stringify(line))
+    writeFileSync(join(folder, `restore-${half.endpoint.clusterId}.jsonl`), lines.join("\n"))
     expect(yield* restore(Effect.succeed(half.endpoint), options)).toMatchObject({ keys: 2 })
     expect(yield* half.all).toEqual({ a: "not written again" })
     expect(yield* half.raw.get("raw")).toBeDefined()
