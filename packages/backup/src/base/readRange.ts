@@ -51,7 +51,7 @@ const onWire = (mark: Mark): backuppb.RegionMark =>
 
 /** False if the database may lack writes that the range had at `mark`, as after a copy of its files was put back. */
 export const continuesMark = ({ block }: KindData<DataKind>, { start }: KeyRange, timestamp: bigint, mark?: Mark) => {
-  if (block === undefined || mark?.seen === undefined) return Effect.succeed(true)
+  if (block === undefined || mark?.seen === undefined) return Effect.succeed(false)
   const firstKey = block({ start, end: nextKey(start) }, timestamp, { mark: onWire(mark), timestamp })
   return Effect.map(firstKey, (read) => read.continuesMark)
 }

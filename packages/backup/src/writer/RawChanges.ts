@@ -35,8 +35,14 @@ type Part = typeof Part.Type & {
   readonly isComparedBesideBase?: boolean | undefined
 }
 
-/** `copy` is the timestamp of the base or raw copy that the marks continue. */
-const Saved = Schema.fromJsonString(Schema.Struct({ copy: Schema.BigIntFromString, parts: Schema.Array(Part) }))
+/** `copy` is the timestamp of the base or raw copy that the marks continue, and `rawTs` is the log's at the save. */
+const Saved = Schema.fromJsonString(
+  Schema.Struct({
+    copy: Schema.BigIntFromString,
+    rawTs: Schema.optional(Schema.BigIntFromString),
+    parts: Schema.Array(Part)
+  })
+)
 const idOf = ({ end, start }: Part): string => `${start}-${end}`
 
 /** Passes changes on to the log. */
@@ -70,7 +76,7 @@ export class RawChanges {
 
   /** Finds the first marks. `manifest` is that of the base, or of its newest raw copy. */
   readonly begin = Effect.fnUntraced({ self: this }, function* (base: BaseEntry, manifest: Manifest) {
-    const { clusterId, records } = this.writer.endpoint
+    const { clusterId, noun, records } = this.writer.endpoint
     const { last } = this.log
     const copy = rawTimestampOf(base)
     const isAsCopied = (last.rawTs ?? 0n) <= copy
@@ -85,8 +91,11 @@ export class RawChanges {
     this.savedText = yield* records.get(rawMarksName(last.log))
     const saved = Option.getOrUndefined(Schema.decodeUnknownOption(Saved)(this.savedText))
     const checksums = new Map(copied.map((part) => [idOf(part), part.crc32]))
+    // A database's store may be a copy from between the save and the log's later changes, which no mark would reveal.
+    // A cluster's scheduler detects older copies.
+    const isOutdated = noun === "database" && saved?.rawTs !== last.rawTs
     this.parts =
-      saved?.copy === copy && last.cluster === String(clusterId)
+      saved?.copy === copy && !isOutdated && last.cluster === String(clusterId)
         ? saved.parts.map((part) => ({ ...part, crc32: checksums.get(idOf(part)) }))
         : copied
   })
@@ -107,7 +116,7 @@ export class RawChanges {
   /** Saves the marks in the database, so that the next writer need not compare all keys. */
   readonly save = Effect.fnUntraced({ self: this }, function* (base: BaseEntry) {
     const parts = this.parts.map(({ end, mark, start }) => ({ start, end, mark }))
-    const text = Schema.encodeSync(Saved)({ copy: rawTimestampOf(base), parts })
+    const text = Schema.encodeSync(Saved)({ copy: rawTimestampOf(base), rawTs: this.log.last.rawTs, parts })
     if (!this.hasKeys || text === this.savedText) return
     yield* this.writer.endpoint.records.set(rawMarksName(this.log.last.log), text)
     this.savedText = text

@@ -20,6 +20,7 @@ import { checkRange } from "../base/checkRange.ts"
 import { encoded, writeDataFile } from "../base/dataFile.ts"
 import { rangeOf } from "../base/layerPages.ts"
 import { type FileEntry, readManifest } from "../base/Manifest.ts"
+import { makeSink } from "../base/makeSink.ts"
 import type { ClusterData, KindData } from "../endpoint/clusterData.ts"
 import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"
 import { dateOf } from "../log/calendar.ts"
@@ -28,7 +29,6 @@ import type { LogChange, LogObject } from "../log/LogObject.ts"
 import { readLogObject } from "../log/readLog.ts"
 import { basePrefix, type Timeline, timeText } from "../log/Timeline.ts"
 import type { WriterParts } from "./LogAppender.ts"
-import { makeSink } from "./makeSink.ts"
 import { lostCommitsName, type Marks } from "./marks.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
@@ -100,7 +100,7 @@ const newestChanges = Effect.fnUntraced(function* (
 })
 
 const witnessesOf = Effect.fnUntraced(function* (
-  { archive, endpoint }: WriterParts,
+  { archive, endpoint }: Pick<WriterParts, "archive" | "endpoint">,
   timeline: Timeline,
   txn: KindData,
   untilTs: bigint
@@ -132,6 +132,16 @@ const witnessesOf = Effect.fnUntraced(function* (
   if (base.bytes > baseBytesMax) return []
   const manifest = (yield* readManifest(within(archive, basePrefix(base.timestamp))))?.manifest
   return manifest?.cluster === last.cluster ? manifest.files.filter(({ kind }) => kind === "txn").map(ofFile) : []
+})
+
+/** True if a read at `ts` lacks the newest commits of the timeline. A standby has applied them at later timestamps. */
+export const lacksNewestCommits = Effect.fnUntraced(function* (
+  parts: Pick<WriterParts, "archive" | "endpoint">,
+  timeline: Timeline,
+  ts: bigint
+): Effect.fn.Return<boolean, WriterError> {
+  const witnesses = yield* witnessesOf(parts, timeline, parts.endpoint.data.kindsFor(["txn"])[0]!, ts)
+  return (yield* Effect.forEach(witnesses, ({ isInStore }) => isInStore, { concurrency: readsAtOnce })).includes(false)
 })
 
 /**

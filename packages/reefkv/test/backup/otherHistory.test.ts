@@ -8,6 +8,7 @@ import { collection, open, unchecked } from "../../src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { gated, inWorld, openStore, startWriter, until } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"
+import { restoredKeys, startLinked } from "./standbyWorld.ts"
 
 const rows = collection("rows", { key: [String], value: unchecked() })
 const withDatabase = async (directory, use) => {
@@ -65,30 +66,96 @@ test("the archive gets the raw writes of a store whose files were put back, also
   })()
 })
 
-test("a backup that resumes on a copy that was put back has only the rows of that copy", async () => {
+test.each(["manifest.json", ".txn.done"])(
+  "a backup that stopped before %s resumes with the rows of the files in place",
+  async (missing) => {
+    await using files = makePrograms()
+    const [directory, copy] = [files.at("db"), files.at("copy")]
+    await inWorld(function* ({ archive }) {
+      yield* Effect.flatMap(openStore({ directory }), (store) => Effect.andThen(store.write({ old: "1" }), store.close))
+      cpSync(directory, copy, { recursive: true })
+      const original = yield* openStore({ directory })
+      yield* original.write({ undone: "1" })
+      const options = { timestamp: yield* original.endpoint.data.timestamp, jobs: 1 }
+      const slow = gated(archive, (name) => name.endsWith(missing))
+      const interruption = until(missing, () => slow.waiting.length > 0)
+      yield* Effect.andThen(Effect.raceFirst(writeBase(original.endpoint, slow, options), interruption), original.close)
+
+      const resumedKeys = Effect.fnUntraced(function* () {
+        const store = yield* openStore({ directory })
+        const resumed = makeMemoryArchive({ objects: new Map(archive.objects) })
+        yield* writeBase(store.endpoint, resumed, options)
+        const target = yield* openStore()
+        const journal = { done: [], add: () => Effect.void }
+        yield* restoreBase(yield* readBase(resumed), target.endpoint, { journal, jobs: 1 })
+        const stored = [...archive.objects].filter(([name]) => name.endsWith(".txn"))
+        return { keys: yield* target.all, keepsFiles: stored.every(([name, one]) => resumed.objects.get(name) === one) }
+      }, Effect.scoped)
+      expect(yield* resumedKeys()).toEqual({ keys: { old: "1", undone: "1" }, keepsFiles: true })
+      putBack(copy, directory)
+      expect(yield* resumedKeys()).toEqual({ keys: { old: "1" }, keepsFiles: false })
+    })()
+  }
+)
+
+test.each([false, true])("a standby whose store was put back gets its rows again (durable: %p)", async (isDurable) => {
   await using files = makePrograms()
   const [directory, copy] = [files.at("db"), files.at("copy")]
   await inWorld(function* ({ archive }) {
-    yield* Effect.flatMap(openStore({ directory }), (store) => Effect.andThen(store.write({ old: "1" }), store.close))
-    cpSync(directory, copy, { recursive: true })
-    const original = yield* openStore({ directory })
-    yield* original.write({ undone: "1" })
-    const options = { timestamp: yield* original.endpoint.data.timestamp, jobs: 1 }
-    const slow = gated(archive, (name) => name === "manifest.json")
-    const interruption = until("the manifest", () => slow.waiting.length > 0)
-    yield* Effect.andThen(Effect.raceFirst(writeBase(original.endpoint, slow, options), interruption), original.close)
-
-    const resumedKeys = Effect.fnUntraced(function* () {
-      const store = yield* openStore({ directory })
-      const resumed = makeMemoryArchive({ objects: new Map(archive.objects) })
-      yield* writeBase(store.endpoint, resumed, options)
-      const target = yield* openStore()
-      const journal = { done: [], add: () => Effect.void }
-      yield* restoreBase(yield* readBase(resumed), target.endpoint, { journal, jobs: 1 })
-      return { keys: yield* target.all, keepsFiles: resumed.requests.create === 1 }
+    const holder = yield* startLinked(archive, { isDurable })
+    const send = (changes) => Effect.andThen(holder.write(changes), holder.flush)
+    let baseReads = 0
+    const counting = ({ name }, run) => {
+      if (name.endsWith(".txn")) baseReads++
+      return run
+    }
+    const asStandby = Effect.fnUntraced(function* (use) {
+      const volume = yield* openStore({ directory })
+      const standby = yield* startLinked(archive, { isDurable, volume, send: counting })
+      yield* Effect.sleep(3_000)
+      yield* use(standby)
+      expect(yield* standby.stop).toBeUndefined()
+      return standby.warnings
     }, Effect.scoped)
-    expect(yield* resumedKeys()).toEqual({ keys: { old: "1", undone: "1" }, keepsFiles: true })
-    putBack(copy, directory)
-    expect(yield* resumedKeys()).toEqual({ keys: { old: "1" }, keepsFiles: false })
+    yield* send({ a: "1" })
+    yield* asStandby(() => Effect.void)
+    cpSync(files.at("db", "store"), copy, { recursive: true })
+    yield* send({ b: "1" })
+    baseReads = 0
+    yield* asStandby(() => Effect.void)
+    expect(baseReads).toBe(0)
+    putBack(copy, files.at("db", "store"))
+    yield* holder.stop
+    const warnings = yield* asStandby(
+      Effect.fnUntraced(function* (standby) {
+        yield* standby.write({ c: "1" })
+        expect(yield* standby.all).toEqual({ a: "1", b: "1", c: "1" })
+      })
+    )
+    expect([warnings, yield* restoredKeys(archive)]).toEqual([[], { a: "1", b: "1", c: "1" }])
+  })()
+})
+
+test("the archive drops a raw write that a store has lost after the last saved marks", async () => {
+  await using files = makePrograms()
+  const [directory, copy] = [files.at("db"), files.at("copy")]
+  await inWorld(function* ({ archive }) {
+    const session = Effect.fnUntraced(function* (use) {
+      const store = yield* openStore({ directory })
+      yield* store.raw.get("key")
+      const writer = yield* startWriter(store, archive)
+      yield* writer.flush
+      yield* use(store, writer)
+    }, Effect.scoped)
+    yield* session((store, writer) => Effect.andThen(store.raw.put("key", "kept"), writer.flush))
+    yield* session((store) => {
+      cpSync(files.at("db", "store"), copy, { recursive: true })
+      return Effect.andThen(store.raw.put("key", "undone"), Effect.sleep(3_000))
+    })
+    putBack(copy, files.at("db", "store"))
+    yield* session(() => Effect.void)
+    const target = yield* openStore()
+    yield* restoreAt(archive, target.endpoint)
+    expect(String(Buffer.from(yield* target.raw.get("key")))).toBe("kept")
   })()
 })

@@ -1,6 +1,6 @@
 import { type Archive, chunksOf, joinChunks } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
-import { manifestName } from "../base/Manifest.ts"
+import { manifestName } from "./Manifest.ts"
 
 /**
  * An archive that discards everything except a manifest. It is used to compute the checksums of data without storing
