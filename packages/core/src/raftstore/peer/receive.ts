@@ -11,7 +11,7 @@ import { onAppendConfirmed } from "./heartbeats.ts"
 import { onExtraMessage, wakeByMessage } from "./hibernate.ts"
 import { answerIfMerged } from "./mergeSource.ts"
 import { onTombstoneMessage, peerFor } from "./peerCreation.ts"
-import { answerStalePeer } from "./stalePeer.ts"
+import { answerStalePeer, onOwnerAnswer } from "./stalePeer.ts"
 import { voteIfLeaderless } from "./voteWhileDamaged.ts"
 
 /**
@@ -30,6 +30,7 @@ export const onRaftMessage = (store: StoreState, message: raft_serverpb.RaftMess
     return undefined
   }
   if (message.isTombstone) {
+    onOwnerAnswer(store, message)
     onTombstoneMessage(store, { message, from, to, epoch })
     return undefined
   }

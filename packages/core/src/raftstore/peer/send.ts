@@ -84,12 +84,13 @@ export const sendExtra = (
   peer: Peer,
   to: metapb.Peer,
   type: raft_serverpb.ExtraMessageType,
-  index: number
+  index: number,
+  regionId = peer.regionId
 ): void => {
   store.send(
     to.storeId,
     raft_serverpb.RaftMessage.create({
-      regionId: peer.regionId,
+      regionId,
       fromPeer: peer.meta,
       toPeer: to,
       regionEpoch: epochOfPeer(peer),

@@ -41,8 +41,7 @@ const isDestroyed = Effect.fnUntraced(function* ({ isFrozen = true, versionsAhea
 test.each([
   ["a frozen peer is destroyed if a newer region has its keys", {}, true],
   ["a frozen peer stays if the other region is not newer", { versionsAhead: 0 }, false],
-  ["a peer that is not frozen is destroyed too", { isFrozen: false }, true],
-  ["a peer that is not frozen stays if the other region is not newer", { isFrozen: false, versionsAhead: 0 }, false],
+  ["a peer that is not frozen stays while no member of the newer region answers", { isFrozen: false }, false],
   ["a peer stays if its merge is rolled back while it asks", { rollsBack: true }, false]
 ])("%s", (_, options, expected) =>
   runTest(Effect.map(isDestroyed(options), (destroyed) => expect(destroyed).toBe(expected)))

@@ -1,7 +1,8 @@
 /** Scenarios in which a replica misses a merge or its end, and no store can tell it the outcome. */
 import type { SimStore } from "@reefkv/sim-world/internal"
+import { destroy } from "../../recovery/runCommand.ts"
 import { electionMs, type Scenario, type Scenarios } from "../calm.ts"
-import { giveUp } from "../damage/lostQuorum.ts"
+import { giveUp, recover } from "../damage/lostQuorum.ts"
 import { heartbeatOf, type Steps } from "../steps.ts"
 import { isOfType, Merging, Type } from "./merging.ts"
 
@@ -35,24 +36,44 @@ const loseWitnesses = (s: Steps, key: string, spares: ReadonlyArray<SimStore>): 
   giveUp(s, witnesses)
 }
 
+/** Merges two regions after their replicas on the bystander were replaced. The bystander is down, and learns nothing. */
+const mergeWithoutBystander = (s: Steps, successor: SimStore): { m: Merging; away: SimStore } => {
+  const m = Merging.ofTwo(s)
+  const away = m.bystander
+  s.kill(away)
+  for (const key of [m.from, m.into]) {
+    s.addCaughtUp(key, successor)
+    s.removePeer(key, away)
+  }
+  m.complete()
+  return { m, away }
+}
+
 export const forgottenMerges: Scenarios = {
   "merge/missed-entirely": {
     what: "a replica that was away during the whole merge is destroyed, although the tombstones have left the cluster",
     options: { stores: 7 },
     plot: (s, { spares: [first, ...others] }) => {
-      const m = Merging.ofTwo(s)
-      const away = m.bystander
-      s.kill(away)
-      for (const key of [m.from, m.into]) {
-        s.addCaughtUp(key, first)
-        s.removePeer(key, away)
-      }
-      m.complete()
+      const { away, m } = mergeWithoutBystander(s, first)
       loseWitnesses(s, m.into, others)
       s.start(away)
       m.untilGone()
       s.addCaughtUp(m.from, away)
       s.holds(away, m.from, m.from)
+    }
+  },
+  "merge/missed-by-the-last-copy": {
+    what: "a replica that has missed a merge stays for a recovery, if all stores of the merged region are lost",
+    options: { stores: 7 },
+    plot: (s, { spares: [first, ...others] }) => {
+      const { away, m } = mergeWithoutBystander(s, first)
+      s.until("the scheduler knows the merge", () => s.knownRegion(m.sourceId) === undefined)
+      for (const store of s.membersOf(s.region(m.into))) destroy(s, store)
+      s.start(away)
+      s.forMs(3 * away.running!.handle.config.stalePeerCheckMs)
+      s.assert(s.status(away, m.sourceId) !== undefined, "the last copy of the keys was destroyed")
+      recover(s, [away, ...others])
+      s.mustGet(m.from, m.from)
     }
   },
   "merge/missed-with-the-next-one": {
