@@ -76,6 +76,18 @@ describe("RegionSize", () => {
     expect(size.needsSplitCheck(limits, 100)).toBe(true)
   })
 
+  test("a small write causes a scan only after ten intervals without another write", () => {
+    const size = RegionSize.estimate({ bytes: 2000, keys: 3 })
+    size.onMeasured({ bytes: 2000, keys: 3 }, size.mark())
+    const isDueAfter = (intervals: number): boolean => {
+      for (let i = 0; i < intervals; i++) size.onCheckInterval()
+      return size.needsSplitCheck(limits, 0)
+    }
+    expect(isDueAfter(20)).toBe(false)
+    size.onWrite(put(11))
+    expect([isDueAfter(9), isDueAfter(1)]).toEqual([false, true])
+  })
+
   test("a region that cannot be split is scanned again only after writes of 1/16 of the split size", () => {
     const size = RegionSize.estimate({ bytes: 2000, keys: 3 })
     expect(size.needsSplitCheck(limits, 0)).toBe(true)
