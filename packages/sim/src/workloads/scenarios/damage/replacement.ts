@@ -149,7 +149,9 @@ export const replacement: Scenarios = {
       for (let ms = 0; s.status(learner, region.id)!.role !== "leader"; ms++) {
         s.assert(ms < 5_000, "the learner does not take over")
         s.assert(s.status(store, region.id)?.role !== "damaged", "the voter has halted while it was needed")
-        s.world.after(0, store.host, () => router.onDamage(error, region.id))
+        // Later reads of a corrupt file may belong to no region.
+        const reader = ms % 2 === 1 && Object.keys(where).length === 0 ? undefined : region.id
+        s.world.after(0, store.host, () => router.onDamage(error, reader))
         s.forMs(1)
       }
       s.until("the damaged replica is removed", () => s.status(store, region.id)?.peerId !== peerOn(region, store)!.id)
