@@ -104,7 +104,8 @@ const planTxn = (request: Request, env: Environment): Plan<Response> => {
 const planRaw = (request: Request, env: Environment): Plan<Response> => {
   const { context, endKey, keyPrefixBytes: keyFrom, startKey } = request
   const { config } = env
-  const range = storedRange(config, context, { start: startKey, end: endKey })
+  // A restore reads each file's range back, and the backup can be from a cluster with another API version.
+  const range = storedRange(config, context, { start: startKey, end: endKey }, true)
   const accepted = acceptRequest(config, { context, cf: "" }, "refused" in range ? range.refused : undefined)
   if (typeof accepted !== "string") return refuse(kvrpcpb.KeyError.create({ abort: accepted.refused }))
   if ("refused" in range) return refuse(kvrpcpb.KeyError.create({ abort: range.refused }))

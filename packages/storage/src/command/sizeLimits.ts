@@ -1,5 +1,5 @@
 /** The limits of keys and values, for raw and transactional requests alike. Each check returns the refusal's text, or undefined. */
-import { keyTooLarge, valueTooLarge } from "@reefkv/wire"
+import { keyTooLarge, memcomparableLength, valueTooLarge } from "@reefkv/wire"
 import type { StorageConfig } from "./StorageConfig.ts"
 
 export const checkKeySize = ({ keyMaxBytes }: StorageConfig, { length }: Uint8Array): string | undefined =>
@@ -11,15 +11,17 @@ export const checkTxnKeySize = (config: StorageConfig, key: Uint8Array): string 
 
 /**
  * Checks the size of range bounds. A bound may be one byte longer than a key, because the bound after a key is that key
- * followed by a zero byte.
+ * followed by a zero byte. With `mayBeEncoded`, it may be as long as the encoded form of that bound.
  */
 export const checkBoundSizes = (
   { keyMaxBytes }: StorageConfig,
   start: Uint8Array,
-  end: Uint8Array
+  end: Uint8Array,
+  mayBeEncoded = false
 ): string | undefined => {
   const length = Math.max(start.length, end.length)
-  return length > keyMaxBytes + 1 ? keyTooLarge(length, keyMaxBytes) : undefined
+  const lengthMax = mayBeEncoded ? memcomparableLength(keyMaxBytes + 1) : keyMaxBytes + 1
+  return length > lengthMax ? keyTooLarge(length, keyMaxBytes) : undefined
 }
 
 export const checkValue = ({ valueMaxBytes }: StorageConfig, { length }: Uint8Array): string | undefined =>

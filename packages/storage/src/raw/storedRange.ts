@@ -15,15 +15,17 @@ import { checkKeyspace } from "./checks.ts"
 
 /**
  * Returns a request's range in stored form, or the reason for refusing it. An empty `end` means no upper bound. An
- * empty range is valid.
+ * empty range is valid. Clients cut ranges at the bounds of regions, and without API V2 such a bound can be a
+ * transaction's encoded key, which is longer than any raw key. `mayBeEncoded` allows that length.
  */
 export const storedRange = (
   config: StorageConfig,
   context: kvrpcpb.Context | undefined,
-  range: KeyRange
+  range: KeyRange,
+  mayBeEncoded = config.apiVersion !== "V2"
 ): KeyRange | Refused => {
   const { start, end } = range
-  const tooLarge = checkBoundSizes(config, start, end)
+  const tooLarge = checkBoundSizes(config, start, end, mayBeEncoded)
   if (tooLarge !== undefined) return { refused: tooLarge }
   if (end.length > 0 && compareBytes(start, end) > 0)
     return { refused: "invalid range: the start key is after the end key" }

@@ -1,6 +1,6 @@
 /** Blocks of a backup: the state at a timestamp, what has changed since an earlier one, and regions without writes. */
 import { afterEach, expect, test } from "bun:test"
-import { backuppb, decodeItems, kvrpcpb } from "@reefkv/wire"
+import { backuppb, decodeItems, encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { rawDeleteRange, rawPut, readBlock } from "../../src/index.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
@@ -242,4 +242,16 @@ test("a block continues after each slice of its scan, and after the many old ver
   for (let version = 1; version <= 20; version++) await write(world, 10 + 2 * version, { [keys[0]!]: "v" })
   const { count, items } = await ask(world, { ts: 99n })
   expect([count, decodeItems(items)[0].map(({ key }) => text(key))]).toEqual([keys.length, keys])
+})
+
+test("with API V2, a restore can read back a raw range that ends at the encoded region bound of its source", async () => {
+  const world = await makeWorld({ apiVersion: "V2", keyMaxBytes: 100 })
+  open.push(world)
+  const startKey = bytes("r\0\0\0")
+  await world.call(
+    rawPut,
+    kvrpcpb.RawPutRequest.create({ context: world.context(), key: bytes("r\0\0\0a"), value: bytes("1") })
+  )
+  const endKey = Buffer.concat([startKey, encodeMemcomparable(bytes("k".repeat(95)))])
+  expect(await ask(world, { isRaw: true, startKey, endKey })).toMatchObject({ count: 1, errors: [] })
 })

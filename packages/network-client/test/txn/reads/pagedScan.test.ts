@@ -74,3 +74,9 @@ test("a scan that is abandoned releases its hold", async () => {
   const first = Stream.runHead(Stream.map(t.reads().scan({}), () => t.holds.size))
   expect([await t.run(Effect.flatMap(first, Effect.fromOption)), t.holds.size]).toEqual([1, 0])
 })
+
+test("on TiKV, a reverse scan without an end starts above the longest key", async () => {
+  const t = start({ keys, isTikv: true })
+  await t.collect(t.reads().scan({ reverse: true }))
+  expect(Buffer.compare(t.sent("startKey")[0], new Uint8Array(8_192).fill(0xff))).toBe(1)
+})
