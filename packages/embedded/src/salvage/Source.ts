@@ -40,7 +40,7 @@ export interface SourceStore {
   /** The raft family, as it was before the first gap of the journal. */
   readonly records: Records
   readonly scheduler: Records
-  /** True if the scheduler's Raft log may have had writes that `scheduler` lacks. */
+  /** True if the scheduler's Raft log, or another member of its group, may have had writes that `scheduler` lacks. */
   readonly isSchedulerBehind: boolean
 }
 
@@ -95,7 +95,6 @@ const isStore = (folder: string): boolean => isRocksdb(folder) || hasAny(folder,
 
 /** True if the store was closed cleanly. A clean close leaves no content in journals and write-ahead logs. */
 const isClosed = (folder: string): boolean =>
-  existsSync(folder) &&
   !wasLeftOpen(folder) &&
   !readdirSync(folder).some((name) => /(\.journal[01]|-wal)$/.test(name) && statSync(join(folder, name)).size > 0)
 
@@ -124,7 +123,9 @@ const openRemains = Effect.fnUntraced(function* (folder: string) {
 
 const replayLog = (folder: string, { rows }: Records) => {
   const logFolder = isRocksdb(folder) ? join(folder, "raft") : folder
-  return replayAlone(rows.values(), logRemains(logFolder), isClosed(folder) && isClosed(logFolder))
+  // Only raft.db tells a closed store from one that has lost its journals before the first sync of its data.
+  const wasClosed = hasAny(logFolder, "raft.db") && isClosed(folder) && isClosed(logFolder)
+  return replayAlone(rows.values(), logRemains(logFolder), wasClosed)
 }
 
 const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: ApiVersion | undefined) {
@@ -151,7 +152,8 @@ const openStore = Effect.fnUntraced(function* (folder: string, givenVersion: Api
       isEmbedded,
       records,
       scheduler: readRecords(scheduler, "default", ofScheduler?.writes),
-      isSchedulerBehind: ofScheduler !== undefined && ofScheduler.incomplete.length > 0
+      isSchedulerBehind:
+        ofScheduler !== undefined && (ofScheduler.incomplete.length > 0 || ofScheduler.needsOtherStores)
     }
   })
 })
@@ -168,6 +170,8 @@ export const openSource = Effect.fnUntraced(function* (directory: string, apiVer
   }
   const first = [directory, join(directory, "store")].find(isStore)
   if (first === undefined) return yield* refusal(`${directory} has no store of the engines sqlite or rocksdb`)
-  const folders = [first, ...[join(first, "../transactions/store")].filter(isStore)]
+  // The second scheduler is created after its store, so it also shows that a missing store is lost.
+  const hasSecond = ["store", "scheduler"].some((part) => isStore(join(first, "../transactions", part)))
+  const folders = hasSecond ? [first, join(first, "../transactions/store")] : [first]
   return yield* Effect.forEach(folders, (folder) => openStore(folder, apiVersion))
 })

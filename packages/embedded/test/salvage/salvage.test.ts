@@ -123,6 +123,20 @@ test.each([
 })
 
 test.each(["sqlite", "rocksdb"])(
+  "missing journals prove no clean close of %s if raft.db is missing too",
+  async (engine) => {
+    using files = scratch()
+    const running = join(files.root, "running")
+    await (await open({ directory: running, engine })).close()
+    await using kv = await open({ directory: running, engine })
+    await kv.put("raw-a", "acknowledged")
+    cpSync(running, files.source, { recursive: true, filter: (path) => !/(raft\.db.*|\.journal[01])$/.test(path) })
+    const { losses } = await runScoped(salvageToStage(files.source, files.target))
+    expect(losses.find((loss) => covers(loss, "raw-a"))?.type).toBe("doubtful")
+  }
+)
+
+test.each(["sqlite", "rocksdb"])(
   "a running %s database is refused after its lock files are deleted",
   async (engine) => {
     using files = scratch()

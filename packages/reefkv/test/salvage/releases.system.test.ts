@@ -1,5 +1,6 @@
 /** A salvage reads the directories of every release, also those of killed processes. */
 import { expect, test } from "bun:test"
+import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { open } from "@reefkv/client"
 import { directoryBytes } from "@reefkv/process/testing"
@@ -34,6 +35,17 @@ test("a salvage finds the tables of a migrated file of release 0.1 that has lost
   db.close()
   changeFile(path, (bytes) => schemaPages.reduce((_, page) => bytes.fill(0, (page - 1) * 4_096, page * 4_096), bytes))
   expect(await salvage(source, target)).toEqual({ losses: [], notes: [] })
+  await using kv = await open(target)
+  expect(await pairsIn(kv)).toEqual(rawPairs)
+})
+
+test("a salvage reports that a database of release 0.1 has lost its store for transactions", async () => {
+  using files = await unpack("306224a8/embedded-closed")
+  const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
+  await (await open(source)).close()
+  rmSync(join(source, "transactions/store"), { recursive: true })
+  const { losses } = await salvage(source, target)
+  expect(losses.map(({ what }) => what)).toContain("all collections and transactional keys")
   await using kv = await open(target)
   expect(await pairsIn(kv)).toEqual(rawPairs)
 })
@@ -78,7 +90,8 @@ test.each([
 ])("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
   using files = await unpack(archive)
   const target = join(files.directory, "saved")
-  const { losses } = await salvage(join(files.directory, member), target)
+  const { losses, unverified } = await salvage(join(files.directory, member), target)
+  expect(unverified?.map(({ what }) => what)).toEqual(["the names of keyspaces and the keys of etcd's API"])
   expect(losses.map(({ cause }) => cause)).toEqual([
     ...Array(2).fill("other stores of its cluster may have more data"),
     ...Array(lockCounts[archive] ?? 0).fill("its commit was unfinished")
