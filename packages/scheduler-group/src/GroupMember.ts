@@ -171,8 +171,10 @@ export const makeGroupMember = Effect.fnUntraced(function* <A>(
     // it.
     const handOver = (to: number): Effect.Effect<void> =>
       Effect.suspend(() => own.resign(() => to)).pipe(Effect.forkIn(scope), Effect.flatMap(Fiber.join), Effect.asVoid)
-    const open = (write: Write) =>
-      Effect.provideService(makeTermScheduler(member, { router, write, handOver }, options.serve), Engine, engine)
+    const open = (write: Write, askQuorum: Effect.Effect<void, SchedulerError>) =>
+      makeTermScheduler(member, { router, write, handOver }, (scheduler) =>
+        options.serve({ ...scheduler, askQuorum })
+      ).pipe(Effect.provideService(Engine, engine))
     const own: NonNullable<typeof leadership> = yield* makeLeadership(router, open, options.replica?.leaseMs !== 0)
     leadership = own
     const reportMinority = Effect.suspend(() => member.onWait(whyNoMajority(view)))

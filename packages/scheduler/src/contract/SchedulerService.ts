@@ -208,6 +208,8 @@ export interface SchedulerServiceShape extends Records {
   tsoUnsafe(count: number): Timestamp | undefined
   /** Returns how far the physical part of new timestamps is ahead of the wall clock. */
   leadMs?(): number
+  /** Fails unless a quorum confirms, after this call, that this scheduler leads its group. No lease is trusted. */
+  readonly askQuorum?: Effect.Effect<void, SchedulerError>
   /** Moves the time ahead, so that all later timestamps are greater than `above`. A restore needs this. */
   raiseTimestamps?(above: bigint): Effect.Effect<void, SchedulerError>
 

@@ -63,7 +63,10 @@ export const tsoBinding = (pd: PdContext): Binding =>
         batchSize,
         answer: (batch) => {
           const total = batch.reduce((sum, request) => sum + request.count, 0)
-          return Effect.mapEager(allocate(pd, total, batch.length), ({ physical, logical }) => {
+          const { askQuorum } = pd.scheduler
+          const take = () => allocate(pd, total, batch.length)
+          const needsQuorum = askQuorum !== undefined && batch.some((request) => request.needsQuorum)
+          return Effect.mapEager(needsQuorum ? Effect.flatMap(askQuorum, take) : take(), ({ physical, logical }) => {
             const leadMs = pd.scheduler.leadMs?.() ?? 0
             let last = logical - total
             return batch.map((request) => {

@@ -17,7 +17,8 @@ const outcomeOf = (reply: Fields): string => {
 
 const changedPaths = (recorded: unknown, ours: unknown, path: string): ReadonlyArray<string> => {
   if (recorded === undefined || ours === undefined) {
-    return path.endsWith(".message") ? [] : [`${ours === undefined ? "-" : "+"}${path}`]
+    // `max_read_ts` is ReefKV's own field, which other clients skip.
+    return path.endsWith(".message") || path === "max_read_ts" ? [] : [`${ours === undefined ? "-" : "+"}${path}`]
   }
   if (Array.isArray(recorded) && Array.isArray(ours)) {
     return recorded.length === ours.length

@@ -75,6 +75,20 @@ export const inLeases: MutantsByName = {
     from: "leadMs > this.schedulerLeadMs",
     to: "false"
   },
+  "old-commit-timestamp": {
+    what: "a two-phase commit takes an old timestamp from a replaced scheduler, below a read of its key",
+    workload: "scenario/lease/old-timestamp-two-phases",
+    in: "commitPrimary",
+    from: "commitTs <= maxReadTs",
+    to: "false"
+  },
+  "new-leader-trusts-scheduler-lease": {
+    what: "a new region leader takes an old timestamp from a replaced scheduler, and commits below an earlier read",
+    workload: "scenario/lease/old-timestamp-new-leader",
+    in: "schedulerClientOver",
+    from: "needsQuorum: true",
+    to: "needsQuorum: false"
+  },
   "follower-wakes-alone": {
     what: "a request wakes a hibernating follower without its leader, which the followers then depose",
     workload: "scenario/lease/requests-to-sleeping-followers",

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 
 export type PdMethod = Exclude<
   keyof PdClient,
-  "clusterId" | "servers" | "timestampAtOnce" | "onStoreTimestamp" | "isRestoring" | "call"
+  "clusterId" | "servers" | "timestampAtOnce" | "quorumTimestamp" | "onStoreTimestamp" | "isRestoring" | "call"
 >
 export type AskPd = (method: PdMethod, args: ReadonlyArray<unknown>) => Effect.Effect<unknown, KvError>
 

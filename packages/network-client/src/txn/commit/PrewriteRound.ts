@@ -8,6 +8,8 @@ import type { CommitDecision } from "./Outcome.ts"
 /** Every key is locked, but a store has calculated no commit timestamp. It has declined, or was not asked to. */
 export interface NeedsSecondPhase {
   readonly type: "NeedsSecondPhase"
+  /** No read that has missed the locks had a higher timestamp. It is 0n if the stores do not report that. */
+  readonly maxReadTs: bigint
 }
 
 /**
@@ -84,7 +86,12 @@ export class PrewriteRound {
 
   /** Returns the result of a complete round. */
   result(): CommitDecision | NeedsSecondPhase {
-    return decideOnePhase(this.replies) ?? decideAsync(this.replies) ?? { type: "NeedsSecondPhase" }
+    const { replies } = this
+    const decided = decideOnePhase(replies) ?? decideAsync(replies)
+    if (decided !== undefined) return decided
+    let maxReadTs = 0n
+    for (const reply of replies) if (reply.maxReadTs > maxReadTs) maxReadTs = reply.maxReadTs
+    return { type: "NeedsSecondPhase", maxReadTs }
   }
 }
 

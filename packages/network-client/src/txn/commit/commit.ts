@@ -88,7 +88,9 @@ const decide = (
 ): Effect.Effect<Decision> => {
   const wasInDoubt = isInDoubt(plan, progress, result)
   const goOn = (): Effect.Effect<Decision> =>
-    result.type === "NeedsSecondPhase" ? commitTwoPhase(txn, plan) : Effect.succeed(abort(txn, result, wasInDoubt))
+    result.type === "NeedsSecondPhase"
+      ? commitTwoPhase(txn, plan, result.maxReadTs)
+      : Effect.succeed(abort(txn, result, wasInDoubt))
   const decision = wasInDoubt
     ? Effect.flatMap(settlePrewrite(txn, plan, result), (settled) =>
         settled.type === "NotCommitted" ? goOn() : Effect.succeed(settled)

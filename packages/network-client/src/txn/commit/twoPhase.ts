@@ -1,5 +1,10 @@
 /**
  * The second phase of a two-phase commit. Every key is locked, and committing the primary key commits the transaction.
+ *
+ * Invariant: the commit timestamp is above that of each transaction that read a key before it was locked. Otherwise that
+ * transaction could overwrite this one without a conflict. A new timestamp is not enough, because a replaced scheduler
+ * issues old ones if a pause has stopped its clocks. So one that is not above the stores' reads is taken again with a
+ * quorum. If that is not above them either, those reads were in the future.
  */
 import type { kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -20,8 +25,8 @@ import { mayAbort, primaryCommitted, settleFailedSecondPhase, settleRefusedPrima
  */
 const pushesMax = 2
 
-export const commitTwoPhase = (txn: CommittingTxn, plan: CommitPlan): Effect.Effect<Decision> =>
-  Effect.match(commitPrimary(txn, plan), {
+export const commitTwoPhase = (txn: CommittingTxn, plan: CommitPlan, maxReadTs: bigint): Effect.Effect<Decision> =>
+  Effect.match(commitPrimary(txn, plan, maxReadTs), {
     onSuccess: (result): Decision =>
       result.type === "Committed" ? result : { ...result, ending: "secondPhaseAborted" },
     onFailure: (error) => settleFailedSecondPhase(plan, error)
@@ -29,10 +34,11 @@ export const commitTwoPhase = (txn: CommittingTxn, plan: CommitPlan): Effect.Eff
 
 const commitPrimary = Effect.fnUntraced(function* (
   txn: CommittingTxn,
-  plan: CommitPlan
+  plan: CommitPlan,
+  maxReadTs: bigint
 ): Effect.fn.Return<CommitDecision | Conflict, KvError> {
   const { deadlineMs, parts } = txn
-  const { codec, runner } = parts.routing
+  const { codec, pd, runner } = parts.routing
   // Send heartbeats, because obtaining the timestamp, renewing a commit limit or validating the reads can each
   // outlast the locks' TTL.
   txn.startHeartBeats(plan.startTs, plan.primary)
@@ -43,6 +49,10 @@ const commitPrimary = Effect.fnUntraced(function* (
   const lockedTs = plan.forUpdateTs ?? 0n
   for (let pushes = 1; ; pushes++) {
     let commitTs = yield* parts.timestamp(deadlineMs)
+    if (commitTs <= maxReadTs && pd.quorumTimestamp) {
+      const confirmedTs = yield* pd.quorumTimestamp(deadlineMs)
+      if (confirmedTs > commitTs) commitTs = confirmedTs
+    }
     // A locked version can have a calculated timestamp, which the scheduler issues next. A commit there would replace it.
     if (commitTs <= lockedTs) commitTs = yield* parts.timestamp(deadlineMs)
     if (commitTs <= lockedTs)

@@ -71,9 +71,10 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.AllocID, (header) => ({ header, count: 1 })),
       (reply) => reply.id
     ),
-    // Tso is a stream, but a store needs so few timestamps that it makes one call for each.
+    // Tso is a stream, but a store needs so few timestamps that it makes one call for each. A new region leader
+    // relies on one to be above all earlier reads, which the lease of a paused scheduler would not ensure.
     timestamp: Effect.flatMap(
-      call(methods.Tso, (header) => ({ header, count: 1, dcLocation: "" })),
+      call(methods.Tso, (header) => ({ header, count: 1, dcLocation: "", needsQuorum: true })),
       ({ timestamp }) =>
         timestamp === undefined
           ? Effect.fail(schedulerError("unavailable", "the scheduler answered Tso without a timestamp"))

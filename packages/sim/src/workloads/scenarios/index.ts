@@ -16,6 +16,7 @@ import { twoReplicas } from "./damage/twoReplicas.ts"
 import { failover } from "./group/failover.ts"
 import { clocks } from "./leases/clocks.ts"
 import { lifecycle } from "./leases/lifecycle.ts"
+import { oldTimestamps } from "./leases/oldTimestamps.ts"
 import { promises } from "./leases/promises.ts"
 import { timestamps } from "./leases/timestamps.ts"
 import { confChanges } from "./membership/confChanges.ts"
@@ -145,6 +146,7 @@ const files = [
   lifecycle,
   clocks,
   timestamps,
+  oldTimestamps,
   slowDisks
 ]
 /**
