@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { cpSync, writeFileSync } from "node:fs"
 import { awaitCondition } from "@reefkv/process/testing"
 import { collection, open, queue, unchecked } from "../../src/index.ts"
-import { deletePrefix } from "../../src/keyValueAdapters/stringKeys.ts"
+import driver from "../../src/unstorage.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { nextAnswer } from "./holderAnswers.ts"
@@ -136,7 +136,14 @@ for (const [name, call, expected] of [
     1
   ],
   ["copyFrom", (db) => db.in(copies).copyFrom(db.in(orders), { from: ["new"] }), 1],
-  ["the clear of a cache", (db) => deletePrefix(db, orders, "n", async () => undefined).then(() => countIn(db)), 0]
+  [
+    "the clear of a cache",
+    (db) =>
+      driver({ database: db, collection: orders.name })
+        .clear("n")
+        .then(() => countIn(db)),
+    0
+  ]
 ] as const) {
   test.concurrent(
     `${name} on a standby acts on the changes that the holder has not sent yet`,
