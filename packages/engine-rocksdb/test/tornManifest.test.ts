@@ -38,6 +38,21 @@ test("an empty header in the MANIFEST does not hide a corrupt record type in the
     })
   ))
 
+test("a header that has lost the first byte of its length does not make its record's content look corrupt", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const folder = yield* newPath
+      mkdirSync(folder, { recursive: true })
+      writeFileSync(join(folder, "CURRENT"), "MANIFEST-000001\n")
+      // The content looks like the type of a recycled log, and the torn length points into it.
+      const record = Buffer.alloc(7 + 300, 5)
+      record.writeUInt16LE(300, 4)
+      record[6] = 1
+      writeFileSync(join(folder, "MANIFEST-000001"), record.fill(0, 0, 5))
+      expect(() => checkManifest(folder)).not.toThrow()
+    })
+  ))
+
 /** A closed store with one row. The MANIFEST's last record but one adds its table, and has the row's key. */
 const storeWith = Effect.fnUntraced(function* (key: Uint8Array) {
   const directory = yield* newPath
