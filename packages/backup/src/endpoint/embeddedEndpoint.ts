@@ -30,11 +30,17 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, e
     { hasFamilies: parts.length > 1 }
   )
   const time = { timestamp: data.timestamp, schedulers: parts.map((part) => part.pd), isShared: Effect.succeed(false) }
+  const mayHaveGuests = Effect.suspend(() => gateOf(embedded).mayHaveGuests)
   const endpoint: BackupEndpoint = {
     noun: "database",
     data,
     isOnlyWriter,
-    mayHaveLeases: Effect.suspend(() => gateOf(embedded).mayHaveGuests),
+    mayHaveLeases: mayHaveGuests,
+    // An owner that runs 0.13 names no release.
+    checksFence: Effect.map(Effect.flatMap(answerDeadline, pd.allStores), (stores) =>
+      stores.every(({ gitHash }) => gitHash !== "")
+    ),
+    isAlone: Effect.map(mayHaveGuests, (mayHave) => !mayHave && embedded.isOwner?.() === true),
     leftOut: Effect.succeed([]),
     raiseTimestamps: (above) => raiseTimestamps(time, above),
     clusterId: pd.clusterId,

@@ -60,6 +60,8 @@ const Journal = Schema.Struct({
   asked: Schema.optionalKey(Schema.String),
   /** True if the stores refuse the raw writes of this attempt once it is replaced. */
   isFenced: Schema.optionalKey(Schema.Boolean),
+  /** True if this attempt has raw keys, or has replaced one whose raw writes the stores may still accept. */
+  hasRawKeys: Schema.optionalKey(Schema.Boolean),
   /** True if the restore was started by `restoreIfEmpty`. */
   isAutomatic: Schema.Boolean,
   /**
@@ -179,10 +181,11 @@ const takeFence = Effect.fnUntraced(function* (
   hasRawKeys: boolean,
   changesOf: (isFenced: boolean) => RecordChanges
 ) {
-  const { checksFence, noun, records } = endpoint
+  const { checksFence, isAlone, noun, records } = endpoint
   const mayBeOverwritten = hasRawKeys && found.from !== undefined && checksFence !== undefined
   const isFenced = checksFence !== undefined && (yield* checksFence)
-  if (mayBeOverwritten && !(found.isFenced && isFenced) && !(yield* PreviousEnded)) {
+  const isUnsafe = mayBeOverwritten && !(found.isFenced && isFenced)
+  if (isUnsafe && !(yield* PreviousEnded) && !(yield* isAlone ?? Effect.succeed(false))) {
     return yield* new BackupError({
       message: `the ${noun} has an unfinished restore from ${found.from}. If its process is only paused, it can overwrite raw keys later, which TiKV and ReefKV 0.13 cannot prevent. End that process, and run this again with --previous-ended, or in a program with previousEnded: true`
     })
@@ -215,6 +218,17 @@ const takeFence = Effect.fnUntraced(function* (
 /** The margin is for requests that are on their way, and for clocks that run at different rates. */
 const leaseMargin = 1.1
 
+/** True unless it is certain that the unfinished restore in `found`, which `next` replaces, writes no raw keys. */
+const mayWriteRawKeys = ({ from, journal }: FoundJournal, next: Journal): boolean => {
+  if (journal === undefined) return from !== undefined
+  // 0.13 does not record whether it has raw keys, and a follower can get some later. If `next` restores the same
+  // backup, it has those raw keys itself.
+  const isSameBackup = journal.log === next.log && journal.manual?.sha256 === next.manual?.sha256
+  return (
+    journal.hasRawKeys === true || (!isSameBackup && (journal.hasRawKeys === undefined || journal.follows === true))
+  )
+}
+
 /**
  * Begins a restore, or takes over the unfinished restore in `found`. Fails if another attempt has set the fence since
  * `findJournal`. `isResumed` is true if the target may have keys of this restore.
@@ -226,14 +240,25 @@ export const openJournal = Effect.fnUntraced(function* (
   hasRawKeys: boolean,
   isResumed = found.from !== undefined
 ): Effect.fn.Return<OpenJournal, BackupError | KvError> {
-  const first: Journal = { ...given, loadedAt: endpoint.loader?.commitTs }
+  const replacesRawKeys = mayWriteRawKeys(found, given)
+  const first: Journal = {
+    ...given,
+    loadedAt: endpoint.loader?.commitTs,
+    // If this attempt is killed before the stores have noticed its fence, the next one must wait for that.
+    hasRawKeys: hasRawKeys || (replacesRawKeys && found.isFenced === true)
+  }
   const { followsName, journalName } = namesOf(endpoint)
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   const follows = first.follows ? [{ name: followsName, text: "true" }] : []
-  const { end, isFenced, update, ...fence } = yield* takeFence(endpoint, found, hasRawKeys, (isFenced) => ({
-    put: [recordOf({ ...first, isFenced }), ...follows],
-    remove: found.journal?.follows && !first.follows ? [followsName] : []
-  }))
+  const { end, isFenced, update, ...fence } = yield* takeFence(
+    endpoint,
+    found,
+    hasRawKeys || replacesRawKeys,
+    (isFenced) => ({
+      put: [recordOf({ ...first, isFenced }), ...follows],
+      remove: found.journal?.follows && !first.follows ? [followsName] : []
+    })
+  )
   const remove = end([journalName, ...follows.map(({ name }) => name)])
   const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
   if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {

@@ -13,6 +13,7 @@ import { newSource, type ReplayOptions, requireLog, resumedSource } from "./choo
 import { downloadedOnce } from "./Downloads.ts"
 import { finishedFirst, inStage } from "./inStage.ts"
 import type { Restored } from "./Restored.ts"
+import { PreviousEnded } from "./RestoreJournal.ts"
 import { waiting } from "./RestoreProgress.ts"
 import { restoreAt, restoreSource, type SourceOptions } from "./restoreAt.ts"
 import { asAutomatic, findLogUnlessEmpty, type IfEmptyOptions, isNew, restoreIfEmpty } from "./restoreIfEmpty.ts"
@@ -119,5 +120,10 @@ export const restoreOpenIfEmpty = Effect.fnUntraced(function* (
 ) {
   if (!(yield* Effect.retry(needsRestore(endpoint), { times: checkRepeatsMax }))) return undefined
   yield* lockForRestore(directory, () => options.onProgress?.(waitingForLock))
-  return yield* restoreIfEmpty(endpoint, archive, { jobs: jobsDefault, ...options })
+  // An earlier automatic restore held the same lock, so it has ended.
+  return yield* Effect.provideService(
+    restoreIfEmpty(endpoint, archive, { jobs: jobsDefault, ...options }),
+    PreviousEnded,
+    true
+  )
 }, Effect.scoped)

@@ -13,11 +13,17 @@ import { vanishedAdvice } from "@reefkv/disk/internal"
 import { Engine, EngineError, type EngineFactory, RaftLog } from "@reefkv/engine"
 import { type EngineKind, Idleness } from "@reefkv/engine/internal"
 import { KvError } from "@reefkv/network-client/internal"
-import { MachineTime, makeEmbeddedTime, makeSingleStoreScheduler, type SchedulerError } from "@reefkv/scheduler"
+import {
+  MachineTime,
+  makeEmbeddedTime,
+  makeSingleStoreScheduler,
+  type SchedulerError,
+  type SingleStoreScheduler
+} from "@reefkv/scheduler"
 import { IsVolatile, watchRecords } from "@reefkv/scheduler/internal"
 import { assembleStore, type Storage } from "@reefkv/storage"
 import { ClientOutage } from "@reefkv/storage/internal"
-import { metapb, type pdpb, type StoreId } from "@reefkv/wire"
+import { metapb, pdpb, type StoreId } from "@reefkv/wire"
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
@@ -134,20 +140,23 @@ const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   const engines = yield* engineLayers(engine, directory)
   const apiVersion = yield* admit(engines, directory)
   if (directory !== undefined) yield* makeParts(directory, false)
-  if (apiVersion === "V2" || directory === undefined) return [yield* start(engines, "V2", options)]
+  const schedulers: Array<SingleStoreScheduler> = []
+  if (apiVersion === "V2" || directory === undefined) return [yield* start(engines, "V2", options, schedulers)]
   const second = { ...options, directory: join(directory, "transactions") }
   const secondEngines = yield* engineLayers(engine, second.directory)
   yield* admit(secondEngines, second.directory)
   yield* makeParts(second.directory, true)
-  return [yield* start(engines, "V1TTL", options), yield* start(secondEngines, "V2", second)]
+  return [yield* start(engines, "V1TTL", options, schedulers), yield* start(secondEngines, "V2", second, schedulers)]
 })
 
 const kindOf = (engine: HostOptions["engine"]): string => (typeof engine === "string" ? engine : engine.kind)
 
+/** Starts a part, and adds its scheduler to `schedulers`, which all parts of the directory share. */
 const start = Effect.fnUntraced(function* (
   engines: EngineLayers,
   apiVersion: EmbeddedVersion,
-  options: HostOptions
+  options: HostOptions,
+  schedulers: Array<SingleStoreScheduler>
 ): Effect.fn.Return<HostedPart, EngineError | SchedulerError | StoreStartError | KvError, Scope.Scope> {
   const storeEngines = yield* Layer.build(engines.store)
   const engine = Context.get(storeEngines, Engine)
@@ -163,6 +172,15 @@ const start = Effect.fnUntraced(function* (
     Effect.provideService(MachineTime, yield* machineTime(options.onClockWarning))
   )
   yield* Effect.addFinalizer(() => scheduler.time.close)
+  schedulers.push(scheduler)
+  // The last part has the fence of a restore, also for the raw keys of the first part.
+  const backupRecord = (name: string) =>
+    Effect.map(
+      (schedulers.at(-1) ?? scheduler).updateBackupState(
+        pdpb.UpdateBackupStateRequest.create({ listPrefixes: [name] })
+      ),
+      ({ records }) => records.find((record) => record.name === name)?.text
+    )
   const reportResolved: ReturnType<typeof scheduler.collecting> = (storeId, ts, report) => {
     const all = { ...report, uses: [...report.uses, ...(sharing?.takeReads() ?? [])] }
     if (sharing?.holdsVersions() !== true) return scheduler.collecting(options.historyMs)(storeId, ts, all)
@@ -190,7 +208,7 @@ const start = Effect.fnUntraced(function* (
     // A custom engine may refuse all writes after its first failure.
     Effect.provideService(WriteWait, ["sqlite", "rocksdb"].includes(engineKind) ? damage.onWriteWait : undefined),
     Effect.provideService(ClientOutage, () => sharing?.outageMs() ?? 0),
-    Effect.provideService(SchedulerClient, { ...scheduler.client, reportResolved }),
+    Effect.provideService(SchedulerClient, { ...scheduler.client, backupRecord, reportResolved }),
     Effect.provideService(StoreEvents, {
       listening: () => true,
       emit: (event) => {

@@ -6,6 +6,7 @@ import type { RegionStatus, RouterService } from "@reefkv/core"
 import { KvError, type PdClient, type RegionInfo } from "@reefkv/network-client/internal"
 import type { SingleStoreScheduler } from "@reefkv/scheduler"
 import { findPeerById, metapb, rangesOverlap, type StoreId } from "@reefkv/wire"
+import { RELEASE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Damage } from "./Damage.ts"
 
@@ -26,7 +27,7 @@ export const makeInProcessPd = (
 ): PdClient => {
   const asked = <A>(answer: Effect.Effect<A, { readonly message: string }>): Effect.Effect<A, KvError> =>
     Effect.mapError(answer, (cause) => new KvError({ reason: "unavailable", message: cause.message, cause }))
-  const store = metapb.Store.create({ id: storeId, address: "in process" })
+  const store = metapb.Store.create({ id: storeId, address: "in process", gitHash: RELEASE })
   const at = (key: Uint8Array): RegionInfo | undefined => {
     const status = router.regionByKey(key)
     return status === undefined ? undefined : infoOf(status)

@@ -2,9 +2,11 @@
 import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { embeddedEndpoint } from "@reefkv/backup/internal"
 import { layerEmbedded, open, RawClient } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { directoryBytes } from "@reefkv/process/testing"
+import { fenceSource } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import * as reefkv from "../../src/index.ts"
 import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
@@ -86,6 +88,18 @@ test("a directory of the first release opens by each entrance, and takes collect
   expect(await db.in(defined.users).get(1)).toEqual(users[1])
   expect(await pairsIn(db.raw)).toEqual(rawPairs)
   expect(await db.raw.getString("in a family", { columnFamily: "lock" })).toBe("x")
+})
+
+test("the raw store of the first release checks the fence of a restore, which the other store has", async () => {
+  using files = await unpack("306224a8/embedded-killed")
+  const story = Effect.gen(function* () {
+    const clients = yield* makeEmbeddedClient({ directory: join(files.directory, "store") })
+    yield* (yield* embeddedEndpoint(clients, clients.embedded)).records.set("restorer", "current")
+    const put = (text: string) => clients.raw.batchPut([["k", text]], { source: fenceSource("restorer", text) })
+    yield* put("current")
+    expect((yield* Effect.flip(put("replaced"))).message).toContain("has taken over")
+  })
+  await Effect.runPromise(Effect.scoped(story))
 })
 
 // 0.1 made this sample by one `put` into each column family. A store of API version V2 has only one family for raw keys,

@@ -51,14 +51,16 @@ const replayOf = (raw: RawClientService, codec: KeyCodec, { isSwap, request }: B
     keys,
     run: Effect.as(write, "applied")
   })
+  // Keep the source, so that the store refuses the write of a replaced restore here too.
+  const fence = { source: cmd?.value && "context" in cmd.value ? cmd.value.context?.requestSource : undefined }
   const put = (pairs: ReadonlyArray<{ key: Uint8Array; value: Uint8Array }>, options: PutOptions): Replay => {
     const entries = pairs.map(({ key, value }) => [codec.decodeKey(key), value] as const)
     const keys = entries.map(([key]) => key)
-    return replay(keys, raw.batchPut(entries, options))
+    return replay(keys, raw.batchPut(entries, { ...options, ...fence }))
   }
   const remove = (requestKeys: ReadonlyArray<Uint8Array>, cf: string): Replay => {
     const keys = requestKeys.map((key) => codec.decodeKey(key))
-    return replay(keys, raw.batchDelete(keys, optionsOf(cf)))
+    return replay(keys, raw.batchDelete(keys, { ...optionsOf(cf), ...fence }))
   }
   switch (cmd?.case) {
     case "rawPut":
