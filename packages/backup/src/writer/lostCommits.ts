@@ -134,6 +134,10 @@ const witnessesOf = Effect.fnUntraced(function* (
   return manifest?.cluster === last.cluster ? manifest.files.filter(({ kind }) => kind === "txn").map(ofFile) : []
 })
 
+/** True if the store cannot show an earlier state. After GC, a feed fails as `too-old`, but a read as `refused`. */
+export const isHistoryGone = ({ code, reason }: KvError): boolean =>
+  reason === "too-old" || code === "history-collected"
+
 /** True if a read at `ts` lacks the newest commits of the timeline. A standby has applied them at later timestamps. */
 export const lacksNewestCommits = Effect.fnUntraced(function* (
   parts: Pick<WriterParts, "archive" | "endpoint">,
@@ -201,7 +205,7 @@ export const checkSentCommits = Effect.fnUntraced(function* (
     // no damaged data, so its log may continue. After GC or a range deletion, the log gets a gap instead.
     (error) =>
       error._tag === "KvError"
-        ? error.reason === "too-old" || error.code === "history-collected" || storeDamageIn(error) !== undefined
+        ? isHistoryGone(error) || storeDamageIn(error) !== undefined
         : error._tag !== "Fenced" && isDamage(error),
     // Without a new result, the recorded result still applies. That matters because the GC hold ends a day after a
     // refusal, and the check can then no longer run.

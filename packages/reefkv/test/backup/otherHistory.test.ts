@@ -136,6 +136,26 @@ test.each([false, true])("a standby whose store was put back gets its rows again
   })()
 })
 
+test("a standby starts again after GC has passed the time of its last catch-up", async () => {
+  await using files = makePrograms()
+  const options = { directory: files.at("db"), historyMs: 1_000 }
+  await inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive)
+    yield* holder.write({ a: "1" })
+    yield* holder.stop
+    const asStandby = Effect.fnUntraced(function* (use) {
+      const standby = yield* startLinked(archive, { volume: yield* openStore(options) })
+      yield* Effect.sleep(5_000)
+      expect(standby.report().problem).toBeUndefined()
+      yield* use(standby)
+      yield* standby.stop
+    }, Effect.scoped)
+    yield* asStandby(() => Effect.sleep(10_000))
+    yield* asStandby((standby) => standby.write({ b: "1" }))
+    expect(yield* restoredKeys(archive)).toEqual({ a: "1", b: "1" })
+  })()
+})
+
 test("the archive drops a raw write that a store has lost after the last saved marks", async () => {
   await using files = makePrograms()
   const [directory, copy] = [files.at("db"), files.at("copy")]
