@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync } from "node:fs"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup/internal"
+import { forgetHandovers, readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup/internal"
 import { Effect, Stream } from "effect"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
@@ -153,6 +153,25 @@ test("a standby starts again after GC has passed the time of its last catch-up",
     yield* asStandby(() => Effect.sleep(10_000))
     yield* asStandby((standby) => standby.write({ b: "1" }))
     expect(yield* restoredKeys(archive)).toEqual({ a: "1", b: "1" })
+  })()
+})
+
+test("a database that has left the handovers is not taken for an older copy after it has deleted a row", async () => {
+  await using files = makePrograms()
+  const options = { directory: files.at("db"), historyMs: 1_000 }
+  await inWorld(function* ({ archive }) {
+    const holder = yield* startLinked(archive, { isDurable: false })
+    yield* Effect.andThen(holder.write({ a: "1" }), holder.flush)
+    yield* Effect.andThen(holder.write({ b: "1" }), holder.stop)
+    const start = Effect.flatMap(openStore(options), (volume) => startLinked(archive, { isDurable: false, volume }))
+    yield* Effect.scoped(Effect.flatMap(start, (one) => Effect.andThen(one.stop, forgetHandovers(one.endpoint))))
+    const alone = yield* openStore(options)
+    yield* alone.write({ b: undefined, own: "1" })
+    yield* Effect.andThen(Effect.sleep(10_000), alone.close)
+    const again = yield* start
+    expect(yield* again.flush).toBeUndefined()
+    expect(yield* again.all).toEqual({ a: "1", own: "1" })
+    expect(yield* restoredKeys(archive)).toEqual({ a: "1", own: "1" })
   })()
 })
 
