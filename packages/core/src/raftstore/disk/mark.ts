@@ -31,11 +31,6 @@ export const readStoredRun = (raftLog: Pick<RaftLogService, "group">): StoredRun
   }
 }
 
-export const readMark = (raftLog: Pick<RaftLogService, "group">): StoreMark => {
-  const { starts, steps } = readStoredRun(raftLog)
-  return { starts, steps }
-}
-
 export const markAppend = ({ forgottenBelow, starts, steps }: StoredRun): GroupAppend => ({
   groupId: markGroupId,
   entries: [],

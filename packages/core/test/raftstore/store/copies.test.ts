@@ -5,7 +5,7 @@ import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-
 import { makeLocalClient, makeScheduler } from "@reefkv/scheduler"
 import { Cause, Effect, Exit, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { markGroupId, readMark } from "../../../src/raftstore/disk/mark.ts"
+import { markGroupId, readStoredRun } from "../../../src/raftstore/disk/mark.ts"
 import { answerOf, startOneStore } from "../support/oneStore.ts"
 import { bytes } from "../support/values.ts"
 
@@ -18,7 +18,7 @@ const schedulerOn = Effect.fnUntraced(function* (disk) {
 })
 const messageOf = (exit) => (Exit.isFailure(exit) ? Cause.squash(exit.cause).message : "no failure")
 const refusalOf = (options) => Effect.map(Effect.exit(startOneStore(options)), messageOf)
-const markOn = (disk) => readMark(makeMemoryRaftLog({ disk: disk.fork() }))
+const markOn = (disk) => readStoredRun(makeMemoryRaftLog({ disk: disk.fork() }))
 
 /** A running store, and a copy of its disk that lacks the write of key "late". */
 const withOlderCopy = Effect.gen(function* () {
@@ -40,7 +40,7 @@ test("the mark rises only after the log was written, so the copy of an idle stor
     expect(markOn(disk)).toEqual(idle)
     yield* store.write("a")
     yield* store.forMs(300)
-    expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1 })
+    expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1, forgottenBelow: 0 })
   }))
 
 test("a copy of a running store is refused at any address, stays as it is, and the store keeps running", () =>
@@ -103,7 +103,7 @@ test("a corrupt mark counts as an older copy, and the start writes a new one", (
     yield* store.stop
     expect(disk.flipState(markGroupId, 0, 1)).toBe(true)
     const { raftLog } = yield* startOneStore({ cluster, disk, seed: 2 })
-    expect(readMark(raftLog).starts).toBe(2)
+    expect(readStoredRun(raftLog).starts).toBe(2)
   }))
 
 test("a Raft log without its data is refused", () =>

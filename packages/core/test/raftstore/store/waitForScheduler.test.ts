@@ -5,10 +5,10 @@ import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-
 import { makeLocalClient, makeScheduler, schedulerError } from "@reefkv/scheduler"
 import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { readMark } from "../../../src/raftstore/disk/mark.ts"
+import { readStoredRun } from "../../../src/raftstore/disk/mark.ts"
 import { answerOf, startOneStore } from "../support/oneStore.ts"
 
-const markOn = (disk) => readMark(makeMemoryRaftLog({ disk: disk.fork() }))
+const markOn = (disk) => readStoredRun(makeMemoryRaftLog({ disk: disk.fork() }))
 
 /** The store has run and stopped, and the scheduler is unreachable. `copy` lacks the store's last write. */
 const afterStop = (name, body) =>
