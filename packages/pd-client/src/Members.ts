@@ -19,7 +19,7 @@ export const listsAddress = (answer: MembersAnswer, address: string): boolean =>
   Result.isSuccess(answer) && answer.success.members.some((member) => addressesOf(member).includes(address))
 
 export class Members {
-  /** Undefined until a member has named a leader. From then on members of other clusters are ignored. */
+  /** If it is not given, the first member that names a leader sets it. Members of other clusters are ignored. */
   clusterId: ClusterId | undefined
   /** True if the last member list had several members, so that another member can replace the leader. */
   hasSeveral = false
@@ -35,7 +35,8 @@ export class Members {
   private suspect: string | undefined
   private scheme = "http"
 
-  constructor(given: ReadonlyArray<string>, staysWithSoleMember: boolean) {
+  constructor(given: ReadonlyArray<string>, staysWithSoleMember: boolean, clusterId?: ClusterId) {
+    this.clusterId = clusterId
     this.given = given
     this.staysWithSoleMember = staysWithSoleMember
   }
@@ -53,12 +54,6 @@ export class Members {
 
   onFailure(address: string): void {
     this.suspect = address
-  }
-
-  /** Sets the cluster id. Addresses that were learnt from a member of another cluster are dropped. */
-  belongTo(clusterId: ClusterId): void {
-    if (this.clusterId !== clusterId) this.learnt = []
-    this.clusterId = clusterId
   }
 
   /** Judges the answer of one member, and learns from it. A member is the leader only if it says so itself. */

@@ -53,6 +53,8 @@ export interface PdConnectionOptions {
    * that member advertises.
    */
   readonly staysWithSoleMember?: boolean
+  /** Only members of this cluster are accepted. By default, the first member that names a leader decides the cluster. */
+  readonly clusterId?: ClusterId | undefined
   readonly times?: PdTimes | undefined
 }
 
@@ -82,13 +84,8 @@ export interface PdConnection {
    * starts a search.
    */
   lose(leader: PdLeader): void
-  /** Undefined until a member has named a leader, or `belongTo` is called. */
+  /** Undefined until a member has named a leader, unless the options give the id. */
   clusterId(): ClusterId | undefined
-  /**
-   * Accepts only members of this cluster. If this is not called, the first member that names a leader decides the
-   * cluster.
-   */
-  belongTo(clusterId: ClusterId): void
   /** True if the group has several members, which can elect a new leader within seconds. */
   hasSeveral(): boolean
   /** The configured addresses, and the addresses learnt from member lists. */
@@ -121,7 +118,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
   // Create the channels' scope before the fiber set, so that the channels close after the fibers have ended.
   const channelsScope = yield* Scope.fork(yield* Effect.scope)
   const fork = yield* FiberSet.makeRuntime<never, unknown, NoLeader>()
-  const members = new Members(given, options.staysWithSoleMember ?? false)
+  const members = new Members(given, options.staysWithSoleMember ?? false, options.clusterId)
   const channels = new Map<string, { readonly channel: PdChannel; readonly scope: Scope.Closeable }>()
   let current: PdLeader | undefined
   let last: { readonly found: Found; readonly leader: PdLeader; readonly replaced: Deferred.Deferred<void> } | undefined
@@ -282,10 +279,6 @@ export const makePdConnection = Effect.fnUntraced(function* (
     leader,
     lose,
     clusterId: () => members.clusterId,
-    belongTo: (clusterId) => {
-      members.belongTo(clusterId)
-      if (current?.clusterId !== clusterId) current = undefined
-    },
     hasSeveral: () => members.hasSeveral,
     addresses: () => members.addresses
   }

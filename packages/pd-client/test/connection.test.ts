@@ -276,10 +276,14 @@ withGroup(
   }
 )
 
-withGroup("a connection that is told its cluster accepts no other as the first", [a], function* ({ fail, pd }) {
-  pd.belongTo(9n)
-  expect((yield* fail).message).toBe(`${a} belongs to cluster 7`)
-})
+withGroup(
+  "a connection that is told its cluster accepts no other as the first",
+  [a],
+  function* ({ fail }) {
+    expect((yield* fail).message).toBe(`${a} belongs to cluster 7`)
+  },
+  { clusterId: 9n }
+)
 
 withGroup(
   "on request the only member is used where it answered, until there are more",

@@ -136,10 +136,9 @@ const context = {
  * first call.
  */
 const makePd = ({ host, rpc, scheduler }: ClientWires): Effect.Effect<PdClient, KvError, Scope.Scope> =>
-  Effect.flatMap(connectToPd(host, scheduler, rpc), (connection) => {
+  Effect.flatMap(connectToPd(host, scheduler, rpc, scheduler.clusterId), (connection) => {
     if (scheduler.clusterId === undefined)
       throw new Error(`a client on ${host.name} starts before its cluster is founded`)
-    connection.belongTo(scheduler.clusterId)
     return pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
   })
 

@@ -47,8 +47,14 @@ export interface PdPorts {
 }
 
 /** The connection of a store or a client on `host`. */
-export const connectToPd = (host: Host, { endpoints, hasProductionTimes, hosts }: PdPorts, rpc: Rpc) =>
+export const connectToPd = (
+  host: Host,
+  { endpoints, hasProductionTimes, hosts }: PdPorts,
+  rpc: Rpc,
+  clusterId?: ClusterId
+) =>
   makePdConnection({
+    clusterId,
     endpoints: endpoints.map(pdAddressOf),
     connect: (address) => Effect.sync(() => pdChannel(host, hostAt(hosts, address), rpc)),
     times: hasProductionTimes === true ? defaultPdTimes : hosts.length > 1 ? timesOfGroup : times

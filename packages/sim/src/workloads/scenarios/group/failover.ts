@@ -203,8 +203,7 @@ export const failover: Scenarios = {
     plot: (s) => {
       const { clients, rpc, scheduler } = s.cluster
       const asked = Effect.gen(function* () {
-        const connection = yield* connectToPd(clients, scheduler, rpc)
-        connection.belongTo(scheduler.clusterId!)
+        const connection = yield* connectToPd(clients, scheduler, rpc, scheduler.clusterId)
         const pd = yield* pdClientOver(connection, { timeoutMs: 0, refusedMs: 0 })
         // Start a first call, so that the search for the leader is already in progress when the second call begins.
         yield* Effect.forkScoped(pd.gcSafePoint(Number.POSITIVE_INFINITY), { startImmediately: true })
