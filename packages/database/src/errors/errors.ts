@@ -5,7 +5,7 @@
 import { KvError as ClientError } from "@reefkv/client"
 import { describeKey, type KeyPart, shown } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
-import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
+import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal/published"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 
 export type { KvErrorCode, KvErrorReason }
