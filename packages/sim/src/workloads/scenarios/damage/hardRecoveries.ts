@@ -191,7 +191,8 @@ export const hardRecoveries: Scenarios = {
   },
   "lost-quorum/merged-leftover": {
     what: "the leftover of a merged region takes no keys from its successor, and is discarded",
-    options: { stores: 6 },
+    // The leftover would destroy itself after `stalePeerCheckMs`, but the recovery must not leave it until then.
+    options: { stores: 6, store: { stalePeerCheckMs: 60_000 } },
     plot: (s, { store, followers: [second, away], spares: [survivor, added] }) => {
       const [left] = s.splitInto("m")
       s.put("a", "1")
@@ -207,8 +208,8 @@ export const hardRecoveries: Scenarios = {
       giveUp(s, lost)
       s.start(away)
       recoverWithout(s, lost)
+      s.assert(s.status(away, merging.sourceId) === undefined, "the recovery has not discarded the leftover")
       s.mustGet("a", "2")
-      s.until("the leftover is gone", () => s.status(away, merging.sourceId) === undefined)
     }
   },
   "lost-quorum/revived-source": {
