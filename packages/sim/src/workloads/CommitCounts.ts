@@ -10,7 +10,7 @@ export class CommitCounts {
   private readonly run: Run
   /** The names that were counted for each start timestamp. */
   private readonly counted = new Map<bigint, Set<string>>()
-  /** The start timestamp of the last prewrite of each client. */
+  /** The start timestamp of the last prewrite of each client, if that commit checks its reads. */
   private readonly prewritten = new Map<unknown, bigint>()
 
   constructor(run: Run) {
@@ -20,11 +20,14 @@ export class CommitCounts {
   onRequest(client: unknown, method: string, bytes: Uint8Array): void {
     switch (method.slice(method.lastIndexOf("/") + 1)) {
       case "KvPrewrite": {
-        const { reads, startVersion, takesTimestamp, maxCommitTs, tryOnePc, useAsyncCommit } = decode(
+        const { reads, startVersion, takesTimestamp, minCommitTs, maxCommitTs, tryOnePc, useAsyncCommit } = decode(
           kvrpcpb.PrewriteRequest,
           bytes
         )
-        this.prewritten.set(client, startVersion)
+        // Only a commit that checks its reads sends no `minCommitTs`. Any other one may read past its own locks too: if
+        // an inserted key exists, it compares its locked values before it reports that (`staleViewOfFailure`).
+        if (minCommitTs === 0n) this.prewritten.set(client, startVersion)
+        else this.prewritten.delete(client)
         if (takesTimestamp) this.count(startVersion, "storeTimestamps")
         else if (this.counted.get(startVersion)?.has("storeTimestamps") === true)
           this.count(startVersion, maxCommitTs === startVersion ? "declinedAfterWrites" : "declinedBeforeWrites")
