@@ -113,6 +113,7 @@ export const publishDestroyed = (store: StoreState, peer: Peer, cause: DestroyCa
   store.logDestroys.push(peer.regionId)
   store.damagedRegionIds.delete(peer.regionId)
   store.servedDamage.delete(peer.regionId)
+  store.askedOwners.delete(peer.id)
   store.checks.forget(peer.regionId)
   store.commitsDue.delete(peer)
   refuseAll(store, peer, regionNotFound(peer.regionId), "the peer was removed while the write was under way")
