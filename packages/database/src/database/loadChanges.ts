@@ -2,11 +2,11 @@
  * Loads upgrades, downgrades, changes of references, bulk deletions and the repair of old queues on demand, because few
  * processes call them.
  */
-import { importCopyRows } from "../collections/bulk/copyFrom.ts"
-import { importLoadRows } from "../collections/bulk/loadRowsOnDemand.ts"
-import { importGrouping } from "../collections/reports/groupingOnDemand.ts"
+import { copyRowsModule } from "../collections/bulk/copyFrom.ts"
+import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
+import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
-import { importPassingFields } from "../schemas/passingFieldsOnDemand.ts"
+import { passingFieldsModule } from "../schemas/patched.ts"
 
 type Changes = typeof import("./rareChanges.ts")
 
@@ -17,7 +17,8 @@ let loaded: Changes | undefined
  * because virtual time does not wait for an import.
  */
 export const loadChanges = async (): Promise<Changes> => {
-  await Promise.all([loadIndexSteps(), importLoadRows(), importCopyRows(), importGrouping(), importPassingFields()])
+  const modules = [loadRowsModule, copyRowsModule, groupByModule, passingFieldsModule]
+  await Promise.all([loadIndexSteps(), ...modules.map(({ load }) => load())])
   loaded ??= await import("./rareChanges.ts")
   return loaded
 }

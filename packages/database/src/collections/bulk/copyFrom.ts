@@ -4,20 +4,14 @@
  */
 import { checkOptions } from "@reefkv/client/internal"
 import { rowsOf, shown } from "@reefkv/format"
+import { onDemand } from "../../calls/onDemand.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
 import { type CopySource, copySource } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import type { Destination, Options, Write } from "./copyRows.ts"
 
-type Module = typeof import("./copyRows.ts")
-
-let loaded: Module | undefined
-
-export const importCopyRows = async (): Promise<Module> => {
-  loaded ??= await import("./copyRows.ts")
-  return loaded
-}
+export const copyRowsModule = onDemand(() => import("./copyRows.ts"))
 
 export const copyFrom = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
   const { definition } = to
@@ -27,7 +21,10 @@ export const copyFrom = async (to: Destination, table: unknown, options: Options
   // earlier calls, so it would otherwise wait for this call.
   const viewing = source.access.view?.()
   const copy = async (write: Write): Promise<number> =>
-    (loaded ?? (await importCopyRows())).copyRows({ to, source, sourceRange, viewing, options }, write)
+    (copyRowsModule.loaded ?? (await copyRowsModule.load())).copyRows(
+      { to, source, sourceRange, viewing, options },
+      write
+    )
   try {
     return await to.inOrder(claimOf(rowsOf(definition.name), range), copy)
   } finally {

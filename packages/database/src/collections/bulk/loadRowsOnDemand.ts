@@ -1,13 +1,8 @@
 /** Imports the code of a table's `load` on demand, because most programs never call it. */
-type Module = typeof import("./loadRows.ts")
+import { onDemand } from "../../calls/onDemand.ts"
 
-let loaded: Module | undefined
-
-export const importLoadRows = async (): Promise<Module> => {
-  loaded ??= await import("./loadRows.ts")
-  return loaded
-}
+export const loadRowsModule = onDemand(() => import("./loadRows.ts"))
 
 /** Skips the `await` once the module is there, so that the call begins at once. */
-export const loadRowsOnDemand: Module["loadRows"] = (...args) =>
-  loaded?.loadRows(...args) ?? importLoadRows().then(({ loadRows }) => loadRows(...args))
+export const loadRowsOnDemand: typeof import("./loadRows.ts").loadRows = (...args) =>
+  loadRowsModule.loaded?.loadRows(...args) ?? loadRowsModule.load().then(({ loadRows }) => loadRows(...args))
