@@ -207,7 +207,9 @@ const show = (all: ReadonlyArray<Checked>, regions: ReadonlyArray<PdRegion>): st
   const unwell = all.filter(({ result }) => result !== "equal")
   const well = `${plural(all.length - unwell.length, "region")} of ${all.length}: all replicas have the same data`
   if (unwell.length === 0) return well
-  const rows = unwell.map((one) => [`${one.region_id}`, one.result, noteOf(one, regions[all.indexOf(one)]!)])
+  const rows = all.flatMap((one, i) =>
+    one.result === "equal" ? [] : [[`${one.region_id}`, one.result, noteOf(one, regions[i]!)]]
+  )
   const notes = table(["REGION", "RESULT", "NOTE"], rows, new Set(["REGION"]))
   return unwell.length === all.length ? notes : `${notes}\n${well}`
 }

@@ -27,7 +27,7 @@ const rowOf = (text: string, to: Destination, options: ImportOptions): FileRow =
   const json = /^\s*(\[|\{\s*$)/.test(text) ? undefined : parseJson(text)
   if (!isFields(json) || json instanceof LongInteger) {
     throw new BadInput(
-      "each line must be one whole JSON object, unless the file is one array of objects. `jq -c .` puts each object on one line"
+      "each line must be one whole JSON object, unless the file is one array of objects. `jq -c .` puts each object on one line, and `jq .data` takes the array out of a field named data"
     )
   }
   return jsonRow(json, to, options)
