@@ -202,6 +202,8 @@ describe.each(["UTC", "America/New_York", "Asia/Kathmandu"])("in %s", (zone) => 
         .where(and(eq(t.answer, answer), inArray(t.answer, [answer])))
       expect(found.map(({ id }) => id)).toEqual(idsWhere((row) => row.answer === answer))
     }
+    const above = reader.select().from(t).where(gt(t.answer, 8))
+    expect(await above.catch((error) => (error.cause ?? error).message)).toContain("greater than any number")
     const decoded = async (computed) =>
       (
         await reader
@@ -244,6 +246,14 @@ test.each([
 ])("%s gives what JavaScript gives", async (expression, compute) => {
   const wanted = rows.filter(({ price }) => price !== null).map(({ price }) => compute(price))
   expect(await select(`select ${expression} from things where price notnull order by id`)).toEqual(wanted)
+})
+
+test.each([
+  "select 'a' || price from things where price = 7 union select 'b' order by 'a' || price desc",
+  "select 'b' union select 'a' || t.price from things t where price = 7 order by ('a' || price) desc nulls last",
+  "select 'b' from things union select 'a' || price from (select 7 as price) order by ('a' || price) collate nocase desc"
+])("%s sorts by the column of one part", async (text) => {
+  expect(await select(text)).toEqual(["b", "a7"])
 })
 
 test("a column of numbers stays REAL, so whole numbers divide exactly", async () => {

@@ -1,11 +1,11 @@
 /** Gives a parameter the encoding of the value with which it is compared, or refuses it. */
 import { errorIn } from "@reefkv/database/internal"
-import { cellOf } from "./cells.ts"
+import { cellOf, isDate } from "./cells.ts"
 import { conversions } from "./conversions.ts"
-import { hasKind, isList } from "./parameters.ts"
+import { isList } from "./parameters.ts"
 import type { Cell } from "./protocol.ts"
 import { isSqliteTime, type Value } from "./text/operands.ts"
-import { conversionFor, hasQuotes, nameOf, orderRefusal } from "./text/plan.ts"
+import { conversionFor, nameOf } from "./text/plan.ts"
 
 /** Spells a Date like the result of `date()` or `datetime()`. It keeps all parts that are not zero. */
 const inSqliteSpelling = (iso: string, { type }: Value): string => {
@@ -16,7 +16,7 @@ const inSqliteSpelling = (iso: string, { type }: Value): string => {
 
 /** `value` is the parameter as the caller gave it, and `cell` is its ordinary conversion. */
 export const comparedCell = (value: unknown, cell: Cell, other: Value, isRange: boolean): Cell => {
-  if (isSqliteTime(other)) return hasKind(value, "Date") ? inSqliteSpelling(String(cell), other) : cell
+  if (isSqliteTime(other)) return isDate(value) ? inSqliteSpelling(String(cell), other) : cell
   const conversion = conversionFor(other)
   if (conversion === undefined) return cell
   // The ISO text of such a year begins with a plus sign, which sorts before all digits.
@@ -26,8 +26,7 @@ export const comparedCell = (value: unknown, cell: Cell, other: Value, isRange: 
       `${nameOf(other)} is compared with ${cell}, but years after 9999 do not sort. Pass an earlier date`
     )
   if (conversion === "json") {
-    if (isRange && typeof cell === "string" && hasQuotes(other)) throw errorIn("sql", orderRefusal(other))
-    const type = hasKind(value, "Date") ? "date" : typeof value
+    const type = isDate(value) ? "date" : typeof value
     if (type !== "string" && other.column?.scalars?.includes(type)) return cellOf(value, "json")
   }
   try {

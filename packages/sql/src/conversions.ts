@@ -11,6 +11,8 @@ const shortened = (cell: Cell): string => (typeof cell === "string" ? `'${cell.s
 
 /** Words that other databases read as a time, and the text of an invalid Date. */
 const wordsForTimes = /^(?:now|today|tomorrow|yesterday|invalid date)$/i
+/** Text such as '202' is the prefix of a decade, and sorts correctly as it is. */
+const startOfYear = /^\d{1,3}$/
 /** An upper bound for all times that begin with a prefix, such as '2027-03~'. */
 const endOfPrefix = /^\d{4}[\dT:.-]*[zZ~\x7f-\uffff]+$/
 const numeric = /^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/
@@ -22,11 +24,13 @@ const usualSpelling = /^\d{4}-\d\d-\d\d(?:T(?:[01]\d|2[0-3]):\d\d:\d\d\.\d{3}Z)?
 
 const toDate = (cell: Cell, column: string): Cell => {
   if (typeof cell === "string" && usualSpelling.test(cell)) return cell.endsWith("Z") ? cell : `${cell}T00:00:00.000Z`
+  if (typeof cell === "string" && startOfYear.test(cell)) return cell
   // A number can arrive as text, because SQLite's planner applies the column's affinity to constant arguments.
   if (typeof cell === "number" || typeof cell === "bigint" || (typeof cell === "string" && numeric.test(cell))) {
     const year = Math.trunc(Number(cell))
+    // A placeholder such as 0 or -1 already sorts before all dates.
     if (Math.abs(year) < firstNumberBeyondYears)
-      return `${String(Math.max(year, 0)).padStart(4, "0")}-01-01T00:00:00.000Z`
+      return year <= 0 ? cell : `${String(year).padStart(4, "0")}-01-01T00:00:00.000Z`
     const advice = "Pass a Date, or compare numbers, as in unixepoch(at) > unixepoch('now', '-1 hour')"
     throw new Error(`the date ${column} is compared with the number ${cell}, whose unit is unknown. ${advice}`)
   }
@@ -40,6 +44,10 @@ const toDate = (cell: Cell, column: string): Cell => {
   const advice = "Pass a Date, ISO text such as '2027-03-01T09:00:00Z', or datetime('now')"
   throw new Error(`the date ${column} is compared with ${shortened(cell)}, which is no ISO timestamp. ${advice}`)
 }
+
+/** For an equality in which text can also match other text, such as the label in `coalesce(at, 'in 2 days')`. */
+const toDateOrLabel = (cell: Cell, column: string): Cell =>
+  typeof cell === "string" && timestampOf(cell) === undefined ? cell : toDate(cell, column)
 
 /** A bigint is an integer if it fits into 64 bits, and decimal text otherwise. */
 export const cellOfBigint = (value: bigint): Cell => (BigInt.asIntN(64, value) === value ? value : String(value))
@@ -55,25 +63,33 @@ const toBoolean = (cell: Cell, column: string): Cell => {
 export const plainValueAdvice = (column: string): string =>
   `Write ${column} ->> '$' for its plain value, or give it the type "any" in the option columns`
 
-const isJsonText = (text: string): boolean => {
+/** Returns the type of the value that the text spells in JSON, or undefined if it is no JSON. */
+const jsonTypeOf = (text: string): string | undefined => {
   try {
-    return typeof JSON.parse(text) !== "number"
+    return typeof JSON.parse(text)
   } catch {
-    return false
+    return undefined
   }
 }
 
+/** A JSON column holds a number as a number, whereas `json()` and `->` return its text. */
+const toJsonNumber = (cell: Cell): Cell =>
+  typeof cell === "string" && jsonTypeOf(cell) === "number" ? Number(cell) : cell
+
+/** In a union, the text '7' could mean the number or the string. */
 const toJson = (cell: Cell, column: string): Cell => {
-  if (typeof cell !== "string" || isJsonText(cell)) return cell
+  if (typeof cell !== "string" || ![undefined, "number"].includes(jsonTypeOf(cell))) return cell
   const problem = `${column} is compared with ${shortened(cell)}, but holds JSON, in which a string has quotes`
   throw new Error(`${problem}. ${plainValueAdvice(column)}`)
 }
 
 export const conversions = {
   date: toDate,
+  label: toDateOrLabel,
   bigint: toBigint,
   boolean: toBoolean,
   json: toJson,
+  number: toJsonNumber,
   /** Turns a whole REAL into an INTEGER just before it becomes text, so that the text is "7" and not "7.0". */
   whole: toSqlite
 }

@@ -1,18 +1,14 @@
 /** Checks and converts the parameters of a statement. */
 import { errorIn } from "@reefkv/database/internal"
-import { kindOf } from "@reefkv/format"
-import { cellOf } from "./cells.ts"
+import { cellOf, hasKind, isDate } from "./cells.ts"
 import type { Cell } from "./protocol.ts"
-
-export const hasKind = (value: unknown, kind: string): boolean =>
-  typeof value === "object" && value !== null && kindOf(value) === kind
 
 export const isList = (value: unknown): value is Iterable<unknown> => Array.isArray(value) || hasKind(value, "Set")
 
 const checkParameter = (name: string, value: unknown): void => {
   if (value === undefined) throw errorIn("sql", `${name} is undefined. Pass null for NULL`)
   if (value instanceof Promise) throw errorIn("sql", `${name} is a promise. Await it first; queries cannot be nested`)
-  if (hasKind(value, "Date") && Number.isNaN(Number(value)))
+  if (isDate(value) && Number.isNaN(Number(value)))
     throw errorIn("sql", `${name} is an invalid Date. Check the date first, or pass null for NULL`)
   if (typeof value === "function" || typeof value === "symbol") throw errorIn("sql", `${name} is a ${typeof value}`)
 }

@@ -1,13 +1,10 @@
-/**
- * Rewrites parts of a statement. SQLite names a result column without an alias after its SQL text, so each rewrite has a
- * form that `nameAsWritten` can undo.
- */
+/** Rewrites parts of a statement. Each result column keeps the name that it has in the statement as written. */
 import type { Conversion } from "./conversions.ts"
+import { quoted } from "./names.ts"
+import type { Span } from "./text/operands.ts"
 
-/** The call of a conversion around the operand from `start` to `end`. */
-export interface Call {
-  readonly start: number
-  readonly end: number
+/** The call of a conversion around an operand. */
+export interface Call extends Span {
   /** `strftime` converts the results of SQLite's date functions, which is faster than a call of JavaScript for each row. */
   readonly conversion: Conversion | "strftime"
   /** The column that the conversion's error message names. */
@@ -24,31 +21,33 @@ export const functionOf = (conversion: string): string => `reefkv_${conversion}`
  * The result of `iif` has no type affinity, like a parameter and unlike the column `value`. SQLite therefore converts
  * it to the type of the left operand, and can use that operand's index.
  */
-const members = "select /* list */ iif(type = 'array', unhex(value ->> 0), value) from json_each(?)"
-
-const isoFormat = "strftime/*reefkv*/('%Y-%m-%dT%H:%M:%fZ',"
+const members = "select iif(type = 'array', unhex(value ->> 0), value) from json_each(?)"
 
 /** The space separates the call from a keyword, as in `between'2027'`. */
 const openingOf = ({ conversion }: Call): string =>
-  conversion === "strftime" ? ` ${isoFormat}` : ` ${functionOf(conversion)}(`
+  conversion === "strftime" ? " strftime('%Y-%m-%dT%H:%M:%fZ'," : ` ${functionOf(conversion)}(`
 
 const closingOf = ({ column, conversion }: Call): string =>
-  conversion === "strftime" ? "/*reefkv*/)" : `/*reefkv*/,'${column.replaceAll("'", "''")}')`
+  conversion === "strftime" ? ")" : `,'${column.replaceAll("'", "''")}')`
 
-const addedByCalls = / ?(?:reefkv_[a-z]+\(|strftime\/\*reefkv\*\/\('[^']*',)|\/\*reefkv\*\/(?:,(?:'[^']*')+)?\)/g
-
-export const nameAsWritten = (column: string): string => {
-  const name = column.replaceAll(members, "?")
-  return name.includes("/*reefkv*/") ? name.replace(addedByCalls, "") : name
-}
-
-/** Adds the calls, and turns the `?` at each offset of `lists` into the subquery of a list's members. */
-export const rewritten = (sql: string, calls: ReadonlyArray<Call>, lists: ReadonlyArray<number>): string => {
+/**
+ * Adds the calls, and turns the `?` at each offset of `lists` into the subquery of a list's members. Each column of
+ * `unnamed` that this changes gets its original text as an alias.
+ */
+export const rewritten = (
+  sql: string,
+  calls: ReadonlyArray<Call>,
+  lists: ReadonlyArray<number>,
+  unnamed: ReadonlyArray<Span>
+): string => {
   if (calls.length === 0 && lists.length === 0) return sql
   // Calls can be nested and share an offset. The sorts are stable, so the inner call opens last and closes first.
   const outerFirst = calls.toSorted((a, b) => a.start - b.start || b.end - a.end)
+  const offsets = [...calls.map(({ start }) => start), ...lists]
+  const changed = unnamed.filter(({ end, start }) => offsets.some((at) => start <= at && at < end))
   const edits = [
     ...outerFirst.toReversed().map((call) => ({ at: call.end, text: closingOf(call), replaced: 0 })),
+    ...changed.map(({ end, start }) => ({ at: end, text: ` as ${quoted(sql.slice(start, end))} `, replaced: 0 })),
     ...outerFirst.map((call) => ({ at: call.start, text: openingOf(call), replaced: 0 })),
     ...lists.map((at) => ({ at, text: members, replaced: 1 }))
   ]

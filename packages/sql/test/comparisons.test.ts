@@ -82,6 +82,19 @@ test.each([
   ["answer ->> '$' between # and 200", [10], [2, 3]],
   ["answer = 9 or answer ->> 0 = 9", [], [1, 5]],
   ["answer = #", [day], [4]],
+  ["answer = json('9') or answer = json_quote(10) or json('1E2') = answer", [], [1, 2, 3]],
+  ["answer = '[9]' -> 0", [], [1]],
+  ["answer -> '$' = '9' and json(answer) = #", ["9"], [1]],
+  ["answer ->> '$' > 9 and typeof(answer) <> 'text'", [], [2, 3]],
+  ["at >= '197' and at < # and at < '9'", ["198"], [1, 2]],
+  ["at > 197 and at < 1971", [], [1, 2]],
+  ["max(coalesce(at, 0), 0) || '' = '0'", [], [3, 4, 5]],
+  ["coalesce(at, 0) = -1", [], []],
+  ["'1' in (t, at) or 'n2' in (t, at)", [], [1]],
+  ["# in (t, at)", ["1970-01-01 00:00:00.002"], [2]],
+  ["# not in (t, at)", ["n2"], [1, 2]],
+  ["case when n = 1 then at else 'in 2 days' end = 'in 2 days'", [], [2, 3, 4, 5]],
+  ["coalesce(at, #) in (#)", ["Q1", ["Q1", "1970-01-01 00:00:00.002"]], [2, 3, 4, 5]],
   ["# is null or answer in (#)", [day, day], [4]],
   ["at = # ->> '$' and at = json_extract(#, '$')", [day, day], [1]]
 ])("where %s", async (condition, params, keys) => {
@@ -167,6 +180,12 @@ test.each([
   ["things where answer <> #", ["9"], "answer ->> '$'"],
   ["things where answer = t", [], "answer ->> '$'"],
   ["things where answer > #", ['"a"'], "do not sort like text"],
+  ["things where 50 < answer", [], "typeof(answer) <> 'text'"],
+  ["things where answer between n and #", [50], "greater than any number"],
+  ["things where at = coalesce(#, at)", ["03/01/2027"], "no ISO timestamp"],
+  ["things where # in (at, at)", ["03/01/2027"], "no ISO timestamp"],
+  ["things where coalesce(at, 'in 2 days') > at", [], "no ISO timestamp"],
+  ["things where coalesce(at, 0) = #", [1e12], "whose unit is unknown"],
   ["things a order by n, a.answer desc limit 1", [], "do not sort like text"],
   ["(select answer as a from things) order by 1 nulls last", [], "do not sort like text"],
   ["things where rank() over (order by answer)", [], "do not sort like text"]
@@ -186,7 +205,7 @@ test.each([
   "things a join counts b where b.at < #",
   "things where exists (select 1 from counts where at - 1 < #)",
   "things where exists (select 1 from json_each(tags) at, (select 5 as at) where at * 2 < #)",
-  "things where answer = 1 or answer > n or 50 < answer or answer = '\"yes\"' order by tags, answer ->> '$'",
+  "things where answer = 1 or answer = n or answer = '\"yes\"' order by tags, answer ->> '$'",
   "(select answer ->> '$' as answer from things order by answer collate nocase)",
   "(select at from things union all select at from counts) where at > #",
   "counts where at > # and 'things'",
@@ -210,6 +229,17 @@ test("a converted operand uses the index, and keeps the name of its result colum
   const names = ["at > '1970'", "datetime('now')>at", "'1970'<at"]
   const { results } = await sql.batch([{ sql: `select ${names.join()} from things` }])
   expect(results[0].columns).toEqual(names)
+})
+
+test("a rewritten column without an alias can be selected by its text", async () => {
+  const inner = `select at > '1970', "n" in (#)from things where _key = 1`
+  expect(await run(`select "at > '1970'" + """n"" in (?)" from (${inner})`, [1])).toEqual([2])
+})
+
+test("a column of the type json finds a number by its JSON text", async () => {
+  await using declared = openSql(db, [{ collection: things, columns: { n: "json" } }])
+  const rows = await declared`select _key from things where n = '1' or n = ${"2"} or n = '-01' order by 1`
+  expect(rows).toEqual([{ _key: 1 }, { _key: 2 }])
 })
 
 test("broken and deeply nested statements get an ordinary error", async () => {

@@ -3,7 +3,6 @@ import { z } from "zod"
 import { collection } from "../../reefkv/src/index.ts"
 import { Binder } from "../src/Binder.ts"
 import { layoutOf } from "../src/layout.ts"
-import { nameAsWritten } from "../src/rewrites.ts"
 import { StatementTexts } from "../src/text/StatementTexts.ts"
 
 const { layout } = layoutOf(collection("t", { key: [Number], value: z.object({ at: z.date(), n: z.int() }) }))
@@ -25,8 +24,8 @@ test.each([
 ])("%s keeps its own literals when it is rewritten", (condition, literal) => {
   const sql = `select 1 from t where ${condition}`
   const [bound] = new Binder([layout]).bind([{ sql }], "batch")
-  expect(bound?.statement.sql).toContain(`reefkv_date(${literal}/*`)
-  expect(nameAsWritten(bound.statement.sql)).toBe(sql)
+  expect(bound?.statement.sql).toContain(`reefkv_date(${literal},'at')`)
+  expect(bound.statement.sql.replace(/ reefkv_date\((.*?),'at'\)/g, "$1")).toBe(sql)
 })
 
 test("a list after a literal still means membership", () => {

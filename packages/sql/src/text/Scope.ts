@@ -43,6 +43,13 @@ const clausesOf = (tokens: Tokens): ReadonlyMap<string, Tokens> => {
   return new Map(starts.map((at, i) => [tokens[at]!.text, tokens.slice(at + 1, starts[i + 1])]))
 }
 
+/** The words of an expression, without parentheses and the names of tables. */
+const spellingOf = (tokens: Tokens): string =>
+  tokens
+    .filter((token, at) => !isSyntax(token, ".") && !isSyntax(tokens[at + 1], "."))
+    .map(({ inner, text }) => (inner === undefined ? ` ${text} ` : spellingOf(inner)))
+    .join("")
+
 export class Scope implements Context {
   readonly uses: Uses
   private readonly outer: Scope | undefined
@@ -84,7 +91,10 @@ export class Scope implements Context {
     const results = parts.map((clauses, at) => scopes[at]!.select(clauses))
     const result = results.length === 1 ? results[0]! : unionOf(results)
     for (const term of splitAtCommas(parts.at(-1)?.get("order")?.slice(1) ?? [])) {
-      const [operand] = new Expressions(term, scopes.at(-1)!).first()
+      // The term of a compound SELECT repeats a result column of some part, and must be rewritten like that column.
+      const spelling = spellingOf(term).replace(/ (?:collate|asc|desc|nulls) .*/s, "")
+      const part = parts.findIndex((clauses) => spellingOf(clauses.get("select") ?? []).includes(spelling))
+      const [operand] = new Expressions(term, scopes[part] ?? scopes[0]!).first()
       // In ORDER BY, a result column has precedence over a table's column.
       const selected = valueIn(result, operand?.word) ?? valuesOf(result)[Number(operand?.word) - 1]
       this.uses.sorted.push(selected ?? operand ?? {})
@@ -125,11 +135,12 @@ export class Scope implements Context {
         isComplete &&= !this.mergesColumns && sources.every((source) => source.isComplete)
         return sources.flatMap((source) => source.columns.map(([name, value]) => [name, referenceTo(value)] as const))
       }
-      const [operand = {}, rest] = new Expressions(item, this).first()
+      const [operand, rest] = new Expressions(item, this).first()
       const path = item.length === 1 && item[0]?.inner !== undefined ? item[0].inner : item
       const isPath = path.every((token, at) => (at % 2 === 0 ? token.kind === "name" : isSyntax(token, ".")))
       const name = rest.at(-1) ?? (isPath ? path.at(-1) : undefined)
-      return [[hasNames ? name?.text : undefined, operand]]
+      if (hasNames && name === undefined && operand !== undefined) this.uses.unnamed.push(operand)
+      return [[hasNames ? name?.text : undefined, operand ?? {}]]
     })
     return { columns, isComplete }
   }

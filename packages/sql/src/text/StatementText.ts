@@ -13,7 +13,7 @@ export const tablesOf = (layouts: ReadonlyArray<Layout>): Tables =>
   new Map(
     layouts.map(({ fields, keys, name: table }) => {
       const columns = [...keys, ...fields].map(
-        (column) => [folded(column.name), { type: column.type, column: { ...column, table } }] as const
+        (column) => [folded(column.name), { type: column.type, column }] as const
       )
       return [folded(table), { columns, isComplete: true }]
     })
@@ -21,7 +21,7 @@ export const tablesOf = (layouts: ReadonlyArray<Layout>): Tables =>
 
 export class StatementText {
   readonly levels: ReadonlyArray<Tokens>
-  readonly uses: Uses = { comparisons: [], memberships: [], asText: [], asNumber: [], sorted: [] }
+  readonly uses: Uses = { comparisons: [], memberships: [], asText: [], asNumber: [], sorted: [], unnamed: [] }
   readonly plan: Plan
   private readonly tables: Tables
 
@@ -29,7 +29,8 @@ export class StatementText {
     this.tables = tables
     this.levels = levelsOf(sql)
     const top = this.levels[0] ?? []
-    const start = top[0]?.text === "explain" ? "explain query plan".split(" ").length : 0
+    // Skip the words EXPLAIN QUERY PLAN.
+    const start = top[0]?.text === "explain" ? 3 : 0
     try {
       new Scope(this.uses, undefined, tables).subquery(top.slice(start))
     } catch (error) {

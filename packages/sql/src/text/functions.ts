@@ -27,6 +27,9 @@ export const valueOfCall = (name: string, args: ReadonlyArray<Operand>, tokens: 
       return { type: "day" }
     case "datetime":
       return { type: tokens.some(({ text }) => /^subsec(?:ond)?$/.test(text)) ? "subseconds" : "seconds" }
+    case "json":
+    case "json_quote":
+      return { type: "json" }
     case "coalesce":
     case "ifnull":
       return oneOf(args)

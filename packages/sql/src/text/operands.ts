@@ -2,10 +2,6 @@
 import type { Column } from "../protocol.ts"
 import type { ColumnType } from "../types.ts"
 
-export interface TableColumn extends Column {
-  readonly table: string
-}
-
 /**
  * A column type means that the value has the encoding of such a column. The other types are:
  *
@@ -19,13 +15,16 @@ export interface Value {
   /** Undefined if the type is unknown. Such a value causes no conversion and no refusal. */
   readonly type?: ValueType | undefined
   /** The column from which the value comes. */
-  readonly column?: TableColumn | undefined
+  readonly column?: Column | undefined
 }
 
-export interface Operand extends Value {
-  /** The offsets in the statement's text. */
+/** Offsets in the statement's text. */
+export interface Span {
   readonly start: number
   readonly end: number
+}
+
+export interface Operand extends Value, Span {
   readonly literal?: "string" | "integer" | "float" | "boolean"
   /** Set if the operand is only a `?`: the index of its parameter. With `count`, it stands for that many parameters. */
   readonly parameter?: number | undefined
@@ -49,6 +48,8 @@ export interface Uses {
   readonly asText: Array<Operand>
   readonly asNumber: Array<Operand>
   readonly sorted: Array<Value>
+  /** The result columns that SQLite names after their text, because they have no alias. */
+  readonly unnamed: Array<Span>
 }
 
 export const isSqliteTime = ({ type }: Value): boolean => type === "day" || type === "seconds" || type === "subseconds"

@@ -18,46 +18,56 @@ export interface Plan {
 export const nameOf = ({ column }: Value): string => column?.name ?? "an expression"
 
 /** True for a JSON column whose value can be a string, a date or a bigint, which JSON puts in quotes. */
-export const hasQuotes = ({ column, type }: Value): boolean =>
+const hasQuotes = ({ column, type }: Value): boolean =>
   type === "json" && column?.scalars?.some((scalar) => scalar !== "number" && scalar !== "boolean") === true
 
 /** The conversion for the parameters and the string literals that are compared with this value. */
 export const conversionFor = (value: Value): Conversion | undefined => {
-  if (isDate(value)) return "date"
-  if (value.type === "json") return value.column?.scalars === undefined ? undefined : "json"
+  if (isDate(value)) return value.type === "date" ? "date" : "label"
+  if (value.type === "json")
+    return value.column && (value.column.scalars?.some((one) => one !== "number") ? "json" : "number")
   return value.type === "bigint" || value.type === "boolean" ? value.type : undefined
 }
 
-export const orderRefusal = (value: Value): string =>
-  `${nameOf(value)} holds JSON, whose strings have quotes and do not sort like text. ${plainValueAdvice(nameOf(value))}`
+const orderRefusal = (value: Value): string =>
+  `${nameOf(value)} holds JSON, whose strings have quotes, do not sort like text, and are greater than any number. ` +
+  `${plainValueAdvice(nameOf(value))}. For only its numbers, also test typeof(${nameOf(value)}) <> 'text'`
 
 const convert = (plan: Plan, { end, start }: Operand, conversion: Call["conversion"], other: Value): void => {
   if (start < end) plan.calls.push({ start, end, conversion, column: nameOf(other) })
 }
 
-/** Refuses an operand whose plain value a union column holds in another form. */
-const checkAgainstJson = (plan: Plan, json: Value, operand: Operand, isRange: boolean): void => {
+/** Converts computed JSON, and refuses an operand whose plain value a union column holds in another form. */
+const planAgainstJson = (plan: Plan, json: Value, operand: Operand): void => {
   const type = operand.literal ?? operand.type
-  const isText = type === "string" || type === "date"
-  if (isRange && isText && hasQuotes(json)) plan.refusal ??= orderRefusal(json)
+  if (type === "json" && operand.column === undefined) convert(plan, operand, "number", json)
   const differs = json.column?.scalars?.some((scalar) => scalar === type && scalar !== "number")
   if (differs && operand.literal !== "string")
     plan.refusal ??= `${nameOf(json)} holds JSON text, but is compared with a plain ${type}. ${plainValueAdvice(nameOf(json))}`
 }
 
-const planComparison = (plan: Plan, { isRange, operands }: Comparison): void => {
-  // The first operand is compared with all others. If it is a date or meets one, they must all have a date's encoding.
-  const [first] = operands
-  const typed = operands.find(({ type }) => type !== undefined && type !== "null")
-  const leader = operands.find(isDate) ?? (first?.type === undefined ? typed : first)
+/** The value whose encoding all operands need. The first operand is compared with each of the others. */
+const leaderOf = ({ isRange, operands }: Comparison): Value | undefined => {
+  const [first, ...rest] = operands
+  const date = operands.find(isDate)
+  if (date === undefined) return first?.type ? first : rest.find(({ type }) => type !== undefined && type !== "null")
+  // Text that is no timestamp has no order among dates. But it can equal an operand that is not always a date.
+  const allowsLabels = !isRange && first?.type !== "date" && rest.some(({ type }) => type !== "date")
+  return { column: date.column, type: allowsLabels ? "mixed date" : "date" }
+}
+
+const planComparison = (plan: Plan, comparison: Comparison): void => {
+  const { isRange, operands } = comparison
+  const leader = leaderOf(comparison)
   if (leader === undefined) return
   const conversion = conversionFor(leader)
-  const json = operands.find((one) => conversionFor(one) === "json")
+  const json = operands.find(({ column, type }) => type === "json" && column !== undefined)
   for (const operand of operands) {
-    if (json !== undefined && operand !== json) checkAgainstJson(plan, json, operand, isRange)
+    if (isRange && hasQuotes(operand)) plan.refusal ??= orderRefusal(operand)
+    if (json !== undefined) planAgainstJson(plan, json, operand)
     if (operand.parameter !== undefined) {
       for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader, isRange })
-    } else if (conversion === "date") {
+    } else if (conversion === "date" || conversion === "label") {
       // `at is true` tests the value, and would become a comparison with a converted operand.
       if (operand.type !== "date" && operand.type !== "null" && operand.literal !== "boolean")
         convert(plan, operand, isSqliteTime(operand) ? "strftime" : conversion, leader)

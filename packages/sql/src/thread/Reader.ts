@@ -3,7 +3,7 @@ import type { Database, Statement } from "better-sqlite3"
 import { conversions } from "../conversions.ts"
 import { columnNamesOf, mentions, searchTableOf } from "../names.ts"
 import type { BoundStatement, Cell, Layout } from "../protocol.ts"
-import { functionOf, nameAsWritten } from "../rewrites.ts"
+import { functionOf } from "../rewrites.ts"
 import type { SqlResult } from "../types.ts"
 import { fromSqlite, toSqlite } from "./integers.ts"
 import { exceeds64Bits, refuseLargeInputs } from "./overflow.ts"
@@ -54,9 +54,8 @@ export class Reader {
       }
       const columns = statement.columns()
       const computed = columns.find(({ column }, i) => column === null && withLargeFloats.has(i))
-      if (computed !== undefined)
-        refuseLargeInputs(this.db, this.layouts, { params, sql }, nameAsWritten(computed.name))
-      return { columns: columns.map(({ name }) => nameAsWritten(name)), rows }
+      if (computed !== undefined) refuseLargeInputs(this.db, this.layouts, { params, sql }, computed.name)
+      return { columns: columns.map(({ name }) => name), rows }
     })
   }
 
