@@ -325,6 +325,11 @@ test("a keyword that SQLite accepts as a name is a column like any other", async
   }
 })
 
+test("the hour 24 is the next day's midnight", async () => {
+  const found = await select("select id from things where at = '2027-03-13T24:00' order by id")
+  expect(found).toEqual(idsWhere(({ at }) => at?.getTime() === midnight))
+})
+
 test("`is true` finds the rows that have a date", async () => {
   expect(await select("select id from things where at is true order by id")).toEqual(idsWhere(({ at }) => at !== null))
 })

@@ -89,6 +89,8 @@ test.each([
   ["at >= '197' and at < # and at < '9'", ["198"], [1, 2]],
   ["at > 197 and at < 1971", [], [1, 2]],
   ["max(coalesce(at, 0), 0) || '' = '0'", [], [3, 4, 5]],
+  ["iif(n = 1, null, at) = '1970-01-01 00:00:00.002'", [], [2]],
+  ["nullif(at, '1970-01-01 00:00:00.001') notnull", [], [2]],
   ["coalesce(at, 0) = -1", [], []],
   ["'1' in (t, at) or 'n2' in (t, at)", [], [1]],
   ["# in (t, at)", ["1970-01-01 00:00:00.002"], [2]],
@@ -211,6 +213,7 @@ test.each([
   "counts where at > # and 'things'",
   "(select datetime(at) at from things) where at > current_timestamp",
   "(with x(at) as (select unixepoch(at) from things) select * from x where at > #)",
+  "(with x(at, n) as (select * from (select at from things) join (select at, n from things) using (at)) select n + 1 from x)",
   "(with things as (select at from counts) select * from things where at + 1 > #)",
   "(with recursive x(at) as (select 1 union all select at + 1 from x where at < 3) select x.at from x, things)",
   "things where case when at is null then 0 else unixepoch(at) end > # and at is not distinct from at"
