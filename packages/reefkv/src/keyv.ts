@@ -47,26 +47,46 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
   const { collection: name = "keyv" } = options
   const entries = keyvEntries(db, name)
   let namespace: string | undefined
-  /** The namespace of each Keyv that uses this adapter. A Keyv calls `on`, and then sets its namespace if it has one. */
-  const attached: Array<string | undefined> = []
-  let keyvs = 0
+  /** The namespaces of the Keyv instances that have attached to this adapter before the latest one. */
+  const earlier = new Set<string | undefined>()
+  let hasKeyv = false
   let isSix = false
+  /** Keyv 5 attaches by calling `on` and setting `namespace`. Keyv 6 reads `capabilities`, and then calls `on`. */
   let isAttaching = false
+  let hasListener = false
 
-  const refuseSharing = (): void => {
-    const other = attached.findIndex((one) => one !== attached[0])
-    if (other === -1) return
-    const both = `${shown(attached[0])} and ${shown(attached[other])}`
-    throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
+  const attach = (): void => {
+    if (hasKeyv) {
+      earlier.add(namespace)
+      namespace = undefined
+    }
+    hasKeyv = true
+    isAttaching = false
   }
-  const scopeOf = (own = namespace): Scope => {
+  const refuseSharing = (): void => {
+    for (const other of earlier) {
+      if (other === namespace) continue
+      const both = `${shown(other)} and ${shown(namespace)}`
+      throw errorIn(name, `the namespaces ${both} have the same store. Call keyvStore(db) for each Keyv`)
+    }
+  }
+  /** Instances of Keyv 5 can share the adapter, because a key begins with its namespace. The longest one counts. */
+  const namespaceOf = (key: string): string | undefined => {
+    if (isSix || earlier.size === 0) return namespace
+    for (let at = key.lastIndexOf(":"); at > 0; at = key.lastIndexOf(":", at - 1)) {
+      const one = key.slice(0, at)
+      if (one === namespace || earlier.has(one)) return one
+    }
+    return earlier.has(undefined) ? undefined : namespace
+  }
+  const scopeOf = (own: string | undefined): Scope => {
     if (isSix) refuseSharing()
     return { namespace: own ?? "", separator: own && !isSix ? ":" : "::" }
   }
   /** The part of a row's key that Keyv leaves to the adapter. */
   const hiddenOf = (scope: Scope): string => (isSix ? prefixOf(scope) : "")
   const placed = (key: string): [Scope, string] => {
-    const scope = scopeOf()
+    const scope = scopeOf(namespaceOf(key))
     return [scope, hiddenOf(scope) + key]
   }
 
@@ -75,10 +95,9 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
       return namespace
     },
     set namespace(next) {
+      // A Keyv 5 with `emitErrors: false` may not call `on`, so each assignment may come from another instance.
+      if (!isSix && (isAttaching || !hasListener)) attach()
       namespace = next
-      // A Keyv 5 with `emitErrors: false` does not call `on`, so each assignment may come from another instance.
-      if (keyvs > 0) attached[attached.length - 1] = next
-      else attached.push(next)
     },
     get capabilities() {
       isSix = isAttaching = true
@@ -86,18 +105,17 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
       return { expires: true } as const
     },
     on: () => {
-      // A program may add a listener of its own. Keyv 6 reads `capabilities` first.
-      if (!isSix || isAttaching) keyvs = attached.push(undefined)
-      isAttaching = false
+      // A program may add a listener of its own, so this call alone does not prove that a Keyv attaches.
+      hasListener = true
+      if (!isSix) isAttaching = true
+      else if (isAttaching) attach()
       return store
     },
     // Keyv 5 iterates only over stores with a dialect that it knows.
     opts: { dialect: "etcd" },
     get: async <Value>(key: string) => (await entries.get(...placed(key))) as Value | undefined,
-    getMany: async <Value>(keys: Array<string>) => {
-      const rowKeys = keys.map((key) => placed(key)[1])
-      return (await entries.getMany(scopeOf(), rowKeys)) as Array<Value | undefined>
-    },
+    getMany: async <Value>(keys: Array<string>) =>
+      (await entries.getMany(keys.map(placed))) as Array<Value | undefined>,
     set: async (key, value, ttlOrExpires) => {
       // For Keyv 5, a TTL of 0 means no expiry. So does a TTL above `msMax`, because programs pass `Infinity`.
       const ttlMs = isSix ? (ttlOrExpires ?? Infinity) - Date.now() : ttlOrExpires || Infinity
@@ -109,14 +127,15 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
     delete: async (key) => entries.delete(...placed(key)),
     clear: async () => {
       refuseSharing()
-      await entries.clear(scopeOf())
+      await entries.clear(scopeOf(namespace))
     },
-    iterator: async function* (own) {
+    iterator: async function* (own = namespace) {
       const scope = scopeOf(own)
       for await (const [[key], value] of entries.list(scope)) yield [key.slice(hiddenOf(scope).length), value]
     }
   }
-  return store
+  // Copying or logging the adapter must not read this getter.
+  return Object.defineProperty(store, "capabilities", { enumerable: false })
 }
 
 interface BatchMethods {

@@ -9,8 +9,8 @@ import { virtualStore } from "../virtualStore.ts"
 const six = (db, namespace) => new Keyv({ store: keyvStore(db), namespace })
 
 /** What Keyv 5 does with its store. */
-const five = (db, namespace) => {
-  const store = Object.assign(keyvStore(db).on("error", String), { namespace })
+const fiveOn = (store, namespace) => {
+  Object.assign(store.on("error", String), { namespace })
   const full = (key) => `${namespace}:${key}`
   return {
     set: (key, value) => store.set(full(key), value),
@@ -23,6 +23,7 @@ const five = (db, namespace) => {
     }
   }
 }
+const five = (db, namespace) => fiveOn(keyvStore(db), namespace)
 
 const keys = ["b", ":b", "::b", "a:b", "a::b", "b::c", "b:c", "c", "a::b::c", "a:::b"]
 const listed = async (cache) => (await Array.fromAsync(cache.iterator())).sort()
@@ -124,4 +125,61 @@ test("instances of Keyv 6 share a store only if they have one namespace", async 
   const alone = six(db, "x")
   alone.namespace = "a"
   expect(await alone.get("k")).toBe("v")
+})
+
+test("a listener of the program does not count as another Keyv", async () => {
+  await using db = await open()
+  const cache = new Keyv({ store: keyvStore(db).on("error", String), namespace: "a" })
+  expect([await cache.set("k", "v"), await cache.get("k")]).toEqual([true, "v"])
+
+  const store = keyvStore(db, { collection: "five" }).on("error", String)
+  const old = fiveOn(store, "a")
+  store.on("error", String)
+  await old.set("k", "v")
+  await old.clear()
+  expect(await old.get("k")).toBeUndefined()
+})
+
+test("instances of Keyv 5 that share a store keep their entries when another one is created", async () => {
+  await using db = await open()
+  const store = keyvStore(db)
+  const caches = []
+  for (const namespace of ["app:users", "app:posts", "app", "other"]) {
+    const cache = fiveOn(store, namespace)
+    caches.push(cache)
+    await cache.set("k", namespace)
+    for (const [at, one] of caches.entries()) {
+      const expected = ["app:users", "app:posts", "app", "other"][at]
+      expect([await one.get("k"), await one.getMany(["k"])]).toEqual([expected, [expected]])
+    }
+  }
+  await caches[1].set("later", 1)
+  expect(await listed(five(db, "app:posts"))).toEqual([
+    ["k", "app:posts"],
+    ["later", 1]
+  ])
+})
+
+test("a store of Keyv 5 that is logged is not taken for one of Keyv 6", async () => {
+  await using db = await open()
+  const store = keyvStore(db)
+  const cache = fiveOn(store, "a")
+  await cache.set("k", "v")
+  JSON.stringify(store)
+  expect(await cache.get("k")).toBe("v")
+})
+
+test("an entry of 0.13 whose key is too long for a mark is read, deleted and cleared", async () => {
+  await using db = await open()
+  const rows = db.in(collection("keyv", { key: [String], value: unchecked() }))
+  for (const namespace of ["a", "a:b"]) {
+    const cache = five(db, namespace)
+    const key = "user:".padEnd(4_078 - namespace.length, "x")
+    for (const remove of [() => cache.delete(key), () => cache.clear()]) {
+      await rows.put([`${namespace}:${key}`], "old")
+      expect([await cache.get(key), await listed(cache)]).toEqual(["old", [[key, "old"]]])
+      await remove()
+      expect(await rows.count()).toBe(0)
+    }
+  }
 })
