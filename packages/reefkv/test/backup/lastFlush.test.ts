@@ -13,7 +13,9 @@ const start = ({ embedded, endpoint }, archive) =>
 test.each([
   ["nothing", () => Effect.void, false],
   ["a row", (store) => store.write({ b: "1" }), true],
-  ["a raw key", (store) => store.raw.put("r", "1"), true]
+  ["a raw key", (store) => store.raw.put("r", "1"), true],
+  ["a swap", (store) => store.raw.compareAndSwap("r", undefined, "1"), true],
+  ["a range deletion", (store) => store.raw.deleteRange({ prefix: "r" }), true]
 ])("the archive is away at the close, and %s was written since the last flush", (_, write, isReported) =>
   inWorld(function* ({ archive, store }) {
     const backup = yield* start(store, archive)

@@ -6,7 +6,7 @@ import { forgetHandovers, readBase, restoreAt, restoreBase, writeBase } from "@r
 import { Effect, Stream } from "effect"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { gated, inWorld, openStore, startWriter, until } from "../writerWorld.ts"
+import { gated, inWorld, namesIn, openStore, startWriter, until } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"
 import { restoredKeys, startLinked } from "./standbyWorld.ts"
 
@@ -197,4 +197,58 @@ test("the archive drops a raw write that a store has lost after the last saved m
     yield* restoreAt(archive, target.endpoint)
     expect(String(Buffer.from(yield* target.raw.get("key")))).toBe("kept")
   })()
+})
+
+describe("a standby whose store is put back to before the row b", () => {
+  /** Calls `beforeStop` with the standby that has the row. Returns a function that starts the standby again. */
+  const putBackStandby = Effect.fnUntraced(function* (files, archive, options, beforeStop) {
+    const start = Effect.flatMap(openStore(options), (volume) => startLinked(archive, { isDurable: false, volume }))
+    const holder = yield* startLinked(archive, { isDurable: false })
+    const catchUp = Effect.fnUntraced(function* (changes, use) {
+      yield* Effect.andThen(holder.write(changes), holder.flush)
+      const standby = yield* start
+      yield* Effect.andThen(Effect.sleep(3_000), use(standby))
+    }, Effect.scoped)
+    yield* catchUp({ a: "1" }, (standby) => standby.stop)
+    cpSync(files.at("db", "store"), files.at("copy"), { recursive: true })
+    yield* catchUp({ b: "1" }, beforeStop)
+    putBack(files.at("copy"), files.at("db", "store"))
+    yield* holder.stop
+    return start
+  })
+
+  test("gets the row again after GC has passed the time of its last catch-up", async () => {
+    await using files = makePrograms()
+    const options = { directory: files.at("db"), historyMs: 1_000 }
+    await inWorld(function* ({ archive }) {
+      const start = yield* putBackStandby(files, archive, options, (one) =>
+        Effect.andThen(Effect.sleep(10_000), one.stop)
+      )
+      const standby = yield* start
+      yield* standby.write({ c: "1" })
+      expect(yield* standby.all).toEqual({ a: "1", b: "1", c: "1" })
+    })()
+  })
+
+  test("sets aside what it has written outside the handovers since then", async () => {
+    await using files = makePrograms()
+    const options = { directory: files.at("db") }
+    await inWorld(function* ({ archive }) {
+      // The record is removed only so that the write is admitted. It returns with its position.
+      let put = []
+      const leave = Effect.fnUntraced(function* ({ endpoint, stop }) {
+        yield* stop
+        put = yield* endpoint.records.list("log/")
+        yield* forgetHandovers(endpoint)
+      })
+      const start = yield* putBackStandby(files, archive, options, leave)
+      const alone = yield* openStore(options)
+      yield* alone.write({ own: "1" })
+      yield* Effect.andThen(alone.endpoint.records.update({ put }), alone.close)
+      const standby = yield* start
+      yield* standby.write({ c: "1" })
+      expect(yield* standby.all).toEqual({ a: "1", b: "1", c: "1" })
+      expect(namesIn(archive, "unsent/")).not.toEqual([])
+    })()
+  })
 })

@@ -292,3 +292,11 @@ test("a field without an index is found by a long text or an array, and an index
   expect(await ids("note", is("roles", ["admin"]))).toEqual(["long"])
   expect(await rowsReadBy(async () => expect(await ids("note", is("code", long))).toEqual([]))).toBe(0)
 })
+
+test("a long text is found in a row that a compound index leaves out", async () => {
+  const fields = { text: { type: "string" }, count: { type: "number", required: false } }
+  const { add, ids } = adapterWith({ remark: { fields, indexes: [{ fields: ["count", "text"] }] } })
+  const long = "x".repeat(20_000)
+  await add("remark", { id: "long", text: long })
+  expect(await ids("remark", is("text", long))).toEqual(["long"])
+})

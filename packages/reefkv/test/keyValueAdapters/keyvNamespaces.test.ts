@@ -183,3 +183,14 @@ test("an entry of 0.13 whose key is too long for a mark is read, deleted and cle
     }
   }
 })
+
+test("a namespace of Keyv 5 leaves the entries that 0.13 wrote for a longer one", async () => {
+  await using db = await open()
+  await db.in(collection("keyv namespaces", { key: [String], value: unchecked() })).put(["a:b"], true)
+  await db.in(collection("keyv", { key: [String], value: unchecked() })).put(["a:b:k"], "old")
+  for (const outer of [five(db, "a"), six(db)]) {
+    expect(await listed(outer)).toEqual([])
+    await outer.clear()
+  }
+  expect(await listed(five(db, "a:b"))).toEqual([["k", "old"]])
+})

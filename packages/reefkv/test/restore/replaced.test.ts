@@ -1,8 +1,8 @@
 /** A restore that is only paused while another one replaces it. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { backUp, PreviousEnded, restore } from "@reefkv/backup/internal"
-import { encode, kvrpcpb, tikvpb } from "@reefkv/wire"
+import { backUp, embeddedEndpoint, PreviousEnded, restore } from "@reefkv/backup/internal"
+import { encode, kvrpcpb, metapb, tikvpb } from "@reefkv/wire"
 import { fenceSource } from "@reefkv/wire/internal"
 import { Effect, Fiber, Latch } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
@@ -122,4 +122,30 @@ test.each([
     if (isRefused) expect((yield* Effect.flip(replace)).message).toContain("--previous-ended")
     expect(yield* Effect.provideService(replace, PreviousEnded, isRefused)).toMatchObject({ keys: 1 })
   })()
+)
+
+test(
+  "an owner that names no release, like 0.13, does not count as checking the fence",
+  inFolder(function* () {
+    const store = yield* openStore()
+    const allStores = () => Effect.succeed([metapb.Store.create({ id: 1, address: "in process" })])
+    const parts = store.embedded.parts.map((part) => ({ ...part, pd: { ...part.pd, allStores } }))
+    const old = yield* embeddedEndpoint(store, { ...store.embedded, parts })
+    expect([yield* store.endpoint.checksFence, yield* old.checksFence]).toEqual([true, false])
+  })
+)
+
+test(
+  "the raw keys of a paused restore still count after the restore that replaced it was killed at once",
+  inFolder(function* (root: string) {
+    const [raw, txn] = [yield* makeBackup(join(root, "raw"), "raw"), yield* makeBackup(join(root, "txn"), "txn")]
+    const target = { ...(yield* openStore()).endpoint, isAlone: undefined, mayHaveLeases: undefined }
+    yield* pausedRestore(target, raw)
+    const update = (changes) => Effect.andThen(target.records.update(changes), Effect.interrupt)
+    yield* Fiber.await(
+      yield* Effect.forkScoped(restoreInto({ ...target, records: { ...target.records, update } }, txn))
+    )
+    expect(JSON.parse(yield* target.records.get("restore")).from).toContain(txn)
+    expect((yield* Effect.flip(restoreInto(unfenced(target), txn))).message).toContain("--previous-ended")
+  })
 )
