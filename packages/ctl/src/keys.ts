@@ -1,7 +1,7 @@
 /** Converts keys and values between the command line and bytes. A value has no escapes: it is stored as given. */
 
 import { textFlag } from "@reefkv/process/internal"
-import { fullBoundText, keyText, parseKeyText, printable, textOf, WireError } from "@reefkv/wire"
+import { fullBoundText, keyText, parseKeyText, printable, textIfUtf8, WireError } from "@reefkv/wire"
 import { messageOf } from "@reefkv/wire/internal"
 import { Argument, Flag } from "effect/cli"
 
@@ -27,7 +27,7 @@ export const showEnd = (bound: Uint8Array | string): string => boundText(bound, 
 
 /** Formats a single value. It is printed as stored, unless a terminal cannot show it. */
 export const showValue = (bytes: Uint8Array): string => {
-  const text = textOf(bytes)
+  const text = textIfUtf8(bytes)
   return text === undefined || /[^\P{Cc}\t\n\r]/u.test(text) ? printable(bytes) : text
 }
 
@@ -36,7 +36,7 @@ export const showValue = (bytes: Uint8Array): string => {
  * `<name>_hex`.
  */
 export const bytesJson = <Name extends string>(name: Name, bytes: Uint8Array) => ({
-  [name]: textOf(bytes) ?? null,
+  [name]: textIfUtf8(bytes) ?? null,
   [`${name}_hex`]: bytes.toHex()
 })
 

@@ -4,7 +4,7 @@
  */
 
 import { syncStandardOutput } from "@reefkv/disk"
-import { EMPTY, prefixEnd, textOf } from "@reefkv/wire"
+import { EMPTY, prefixEnd, textIfUtf8 } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
@@ -18,7 +18,7 @@ import { refuseGiven } from "../unusedFlags.ts"
 
 /** Returns the JSON field for a key or value: as text if the bytes are valid text, otherwise as hex in `<name>_hex`. */
 const part = (name: "key" | "value", bytes: Uint8Array) => {
-  const text = textOf(bytes)
+  const text = textIfUtf8(bytes)
   return text === undefined ? { [`${name}_hex`]: bytes.toHex() } : { [name]: text }
 }
 

@@ -116,7 +116,7 @@ const byIndex = Effect.fnUntraced(function* (reads: Reads, name: string, space: 
 })
 
 /** Streams rows in key order, or in index order. Expired rows that are not deleted yet are included. */
-export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
+export const browseRows = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
   Stream.unwrap(
     Effect.flatMap(collectionNamed(reads, name), (collection) => {
       if (options.index !== undefined) return byIndex(reads, name, collection, options)
@@ -125,11 +125,11 @@ export const scanRows = (reads: Reads, name: string, options: RowsOptions = {}):
     })
   )
 
-/** Like `scanRows`, but leaves out expired rows, and converts `expiresMs` from database time to a date. */
+/** Like `browseRows`, but leaves out expired rows, and converts `expiresMs` from database time to a date. */
 export const rowsIn = (reads: Reads, name: string, options: RowsOptions = {}): Stream.Stream<StoredRow, KvError> =>
   Stream.unwrap(
     Effect.zipWith(reads.timestamp, clockOffsetOf(reads), (now, clockOffsetMs) =>
-      scanRows(reads, name, options).pipe(
+      browseRows(reads, name, options).pipe(
         Stream.filter(({ expiresMs }) => expiresMs > msOf(now)),
         Stream.map((row) => ({ ...row, expiresMs: row.expiresMs - clockOffsetMs }))
       )

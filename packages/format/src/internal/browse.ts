@@ -34,7 +34,7 @@ export {
 } from "../browse/queues.ts"
 export type { ReadPlan } from "../browse/ReadPlan.ts"
 export type { Reads } from "../browse/ranges.ts"
-export { rowAt, scanRows } from "../browse/rows.ts"
+export { browseRows, rowAt } from "../browse/rows.ts"
 export { sourceInFull, sourceLine } from "../browse/sourceText.ts"
 export { queueKeyIn, type StoredMessage } from "../browse/storedMessage.ts"
 export { unlessForeign } from "../browse/storedRow.ts"

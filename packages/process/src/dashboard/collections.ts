@@ -4,6 +4,7 @@ import { msOf, shown } from "@reefkv/format"
 import {
   backlogOf,
   backlogOfGroup,
+  browseRows,
   cellsOf,
   countExpired,
   countMax,
@@ -15,7 +16,6 @@ import {
   rowAt,
   type StoredMessage,
   type StoredRow,
-  scanRows,
   sourceInFull,
   sourceLine,
   timeText,
@@ -64,7 +64,7 @@ const rowsPage = Effect.fnUntraced(function* (
   const clockOffsetMs = yield* reads.leadMs ?? Effect.succeed(0)
   const page = yield* readPage(
     request,
-    (paging) => scanRows(reads, request.collection, { ...request, ...paging }),
+    (paging) => browseRows(reads, request.collection, { ...request, ...paging }),
     (row) => (row.expiresMs > nowMs ? tableRow({ ...row, expiresMs: row.expiresMs - clockOffsetMs }) : undefined)
   )
   const names = [...new Set(page.shown.flatMap(({ cells }) => [...cells.keys()]))]

@@ -5,7 +5,7 @@
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
 import { timestampOf } from "@reefkv/wire"
-import { copyBytes, LastView, newBytes } from "@reefkv/wire/internal"
+import { copyInto, LastView, newBytes } from "@reefkv/wire/internal"
 import { missingValue } from "./MvccReader.ts"
 import { putStartTs } from "./WriteRecord.ts"
 
@@ -126,7 +126,7 @@ export class ScanValues {
     const { numbers, sources } = this
     const length = numbers[i * numbersPerValue + keyLengthAt]!
     const key = newBytes(length + versionBytes + suffixBytes)
-    copyBytes(sources[2 * i]!, numbers[i * numbersPerValue + keyStartAt]!, length, key, 0)
+    copyInto(sources[2 * i]!, numbers[i * numbersPerValue + keyStartAt]!, length, key, 0)
     putStartTs(sources[2 * i + 1]!, numbers[i * numbersPerValue + recordStartAt]!, key, length)
     return key
   }

@@ -5,7 +5,7 @@
 import { type ReadView, versionBytes } from "@reefkv/engine"
 import type { RowCursor } from "@reefkv/engine/internal"
 import { appendTimestamp, EMPTY, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { copyBytes, newBytes } from "@reefkv/wire/internal"
+import { copyInto, newBytes } from "@reefkv/wire/internal"
 import { MvccReader } from "./MvccReader.ts"
 import { decodeWrite, encodeWrite } from "./WriteRecord.ts"
 
@@ -74,7 +74,7 @@ export const isNewerThan = (row: RowCursor, other: RowCursor): boolean => {
 /** Returns the stored key of the row at a cursor, without its timestamp. */
 export const storedAt = ({ keyEnd, keyStart, keys }: RowCursor): Uint8Array => {
   const stored = newBytes(Math.max(0, keyEnd - keyStart - versionBytes))
-  copyBytes(keys, keyStart, stored.length, stored, 0)
+  copyInto(keys, keyStart, stored.length, stored, 0)
   return stored
 }
 

@@ -13,7 +13,7 @@
  */
 import type { RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import { mapKey, type RegionId, TIMESTAMP_BYTES, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { copyBytes } from "@reefkv/wire/internal"
+import { copyInto } from "@reefkv/wire/internal"
 import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { isRollback } from "../mvcc/WriteRecord.ts"
@@ -72,7 +72,7 @@ export class KeyList {
     const chunk = hasRoom ? last : new Chunk(Math.max(chunkBytes, headBytes + length))
     chunk.view.setBigUint64(chunk.used, ts)
     chunk.view.setUint32(chunk.used + 8, length)
-    copyBytes(key, 0, length, chunk.bytes, chunk.used + headBytes)
+    copyInto(key, 0, length, chunk.bytes, chunk.used + headBytes)
     chunk.used += headBytes + length
     if (ts < chunk.lowestTs) chunk.lowestTs = ts
     this.entries++

@@ -9,7 +9,7 @@ export const loopBytesMax = 48
 export const viewOf = (bytes: Uint8Array, start: number, end: number): Uint8Array =>
   new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start)
 
-export const copyBytes = (from: Uint8Array, start: number, length: number, to: Uint8Array, at: number): void => {
+export const copyInto = (from: Uint8Array, start: number, length: number, to: Uint8Array, at: number): void => {
   if (length <= loopBytesMax) for (let i = 0; i < length; i++) to[at + i] = from[start + i]!
   else to.set(length === from.length ? from : viewOf(from, start, start + length), at)
 }

@@ -15,7 +15,7 @@ const encoder = new TextEncoder()
 const replacement = "\ufffd"
 
 /** Decodes UTF-8, or returns undefined if the bytes are not valid UTF-8. */
-export const textOf = (bytes: Uint8Array): string | undefined => {
+export const textIfUtf8 = (bytes: Uint8Array): string | undefined => {
   const text = utf8.decode(bytes)
   return text.includes(replacement) && !equalBytes(encoder.encode(text), bytes) ? undefined : text
 }
@@ -33,7 +33,7 @@ const isPlain = (key: Uint8Array): boolean => {
 export const keyText = (key: Uint8Array): string => {
   if (key[0] === 0x30 && (key[1] === 0x78 || key[1] === 0x58)) return `\\060${keyText(key.subarray(1))}`
   if (isPlain(key)) return utf8.decode(key)
-  const text = textOf(key)
+  const text = textIfUtf8(key)
   return text === undefined || /[\p{Cc}\\]/u.test(text) ? printable(key) : text
 }
 

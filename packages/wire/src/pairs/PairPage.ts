@@ -3,7 +3,7 @@ import { encodedListOf } from "../codec/EncodedList.ts"
 import { EMPTY, Reader } from "../codec/Reader.ts"
 import { WireError } from "../codec/WireError.ts"
 import type { KvPair } from "../generated/kvrpcpb.ts"
-import { copyBytes, viewOf } from "../keys/copyBytes.ts"
+import { copyInto, viewOf } from "../keys/copyBytes.ts"
 import { newBytes } from "../keys/slab.ts"
 import { PairsField, PairWriter } from "./PairWriter.ts"
 
@@ -171,7 +171,7 @@ export class PairPage {
 
   private copy(start: number, end: number): Uint8Array {
     const copy = new Uint8Array(end - start)
-    copyBytes(this.bytes, start, end - start, copy, 0)
+    copyInto(this.bytes, start, end - start, copy, 0)
     return copy
   }
 }

@@ -7,7 +7,7 @@ import { encode } from "../codec/Codec.ts"
 import { EncodedList, encodedListOf } from "../codec/EncodedList.ts"
 import { EMPTY } from "../codec/Reader.ts"
 import { KvPair, readKvPair } from "../generated/kvrpcpb.ts"
-import { copyBytes, loopBytesMax } from "../keys/copyBytes.ts"
+import { copyInto, loopBytesMax } from "../keys/copyBytes.ts"
 import { LastView } from "../keys/LastView.ts"
 import { copyDecoded } from "../keys/memcomparable.ts"
 import { newBytes } from "../keys/slab.ts"
@@ -171,7 +171,7 @@ export class PairWriter {
         at = putHead(out, at, keyTag, keyLength)
         const keys = sources[source]!
         const start = numbers[i + keyStartAt]!
-        if (form === KeyForm.plain) copyBytes(keys, start, keyLength, out, at)
+        if (form === KeyForm.plain) copyInto(keys, start, keyLength, out, at)
         else {
           const words = outWords && keyWords.of(keys)
           const groups = outWords && words ? copyGroups(words, start, keyLength, outWords, at) : 0
@@ -187,7 +187,7 @@ export class PairWriter {
         buffer ??= values.buffer
         out.set(new Uint8Array(buffer, values.byteOffset + start, valueLength), at)
       } else {
-        copyBytes(values, start, valueLength, out, at)
+        copyInto(values, start, valueLength, out, at)
         viewed = values
         buffer = undefined
       }

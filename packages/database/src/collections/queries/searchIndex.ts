@@ -22,7 +22,7 @@ import {
   tuplesWith
 } from "@reefkv/format/internal"
 import { equalBytes, partOfBytes } from "@reefkv/wire"
-import { copyBytes, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
+import { copyInto, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
 import { onRowsRead } from "../../calls/CallMeter.ts"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
 import { andThen } from "../../schemas/Part.ts"
@@ -122,7 +122,7 @@ const rowKeysIn = (page: PairPage, rowPrefix: Uint8Array): Array<Uint8Array> => 
     const start = page.valueStart(i)
     const length = page.valueEnd(i) - start
     const key = slabCopy(rowPrefix, length)
-    copyBytes(page.bytes, start, length, key, rowPrefix.length)
+    copyInto(page.bytes, start, length, key, rowPrefix.length)
     keys.push(key)
   }
   return keys
