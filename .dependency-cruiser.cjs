@@ -1,4 +1,4 @@
-// The import rules between packages, and between the folders of a package (docs/architecture.md).
+// The import rules between packages, and between the folders of a package (docs/internals/architecture.md).
 const only = (name, from, allowed) => ({
   name: `${name}-imports`,
   comment: `${name} may import only ${allowed.length > 0 ? allowed.join(", ") : "nothing of ours"}`,
@@ -18,7 +18,7 @@ const folders = (name, parent, rows) =>
   rows.flatMap((row, level) =>
     row.map((folder) => ({
       name: `${name}-${folder}-imports`,
-      comment: `${folder} may import only the folders before it: docs/architecture.md`,
+      comment: `${folder} may import only the folders before it: docs/internals/architecture.md`,
       severity: "error",
       from: { path: pathOf(parent, folder) },
       to: { path: `^${parent}/`, pathNot: [folder, ...rows.slice(0, level).flat()].map((one) => pathOf(parent, one)) }

@@ -1,4 +1,4 @@
-/** `bun start --config FILE`, and the lines of a split that docs/split.md quotes. */
+/** `bun start --config FILE`, and the lines of a split that docs/internals/split.md quotes. */
 import { expect, test } from "bun:test"
 import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -12,9 +12,9 @@ const playWith = (workplace: ReturnType<typeof preparedWorkplace>, toml: string,
 }
 
 test(
-  "the option of docs/split.md prints each line that the page quotes, and Ctrl-C prints one line",
+  "the option of docs/internals/split.md prints each line that the page quotes, and Ctrl-C prints one line",
   async () => {
-    const page = readFileSync(join(import.meta.dir, "../../../docs/split.md"), "utf8")
+    const page = readFileSync(join(import.meta.dir, "../../../docs/internals/split.md"), "utf8")
     const [, option] = /`bun start (--[^`]+)`/.exec(page)
     const quoted = Array.from(page.matchAll(/ emits `\w+`: "(.*)"/g), ([, text]) => text)
     expect(quoted).toHaveLength(8)

@@ -1,6 +1,6 @@
 /**
  * `bun bench/src/path/appends.ts`: what an append to the raft log costs, and the least that it could cost: the same bytes at
- * the end of a preallocated file, with a sync on the calling thread. See docs/sqlite-engine.md.
+ * the end of a preallocated file, with a sync on the calling thread. See docs/internals/sqlite-engine.md.
  */
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { tmpdir } from "node:os"

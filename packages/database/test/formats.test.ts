@@ -8,7 +8,7 @@ const spaced = (bytes: Uint8Array): string =>
     .toUpperCase()
     .replace(/..(?=.)/g, "$& ")
 
-test("the bytes are those of docs/formats.md", async () => {
+test("the bytes are those of docs/internals/formats.md", async () => {
   await using db = await open()
   const users = collection("u", {
     key: [Number],
@@ -18,7 +18,7 @@ test("the bytes are those of docs/formats.md", async () => {
   })
   await db.in(users).insert([7], { e: "a@x", n: "Ada" })
   await db.add(["v"], 2n)
-  const page = await Bun.file(new URL("../../../docs/formats.md", import.meta.url)).text()
+  const page = await Bun.file(new URL("../../../docs/internals/formats.md", import.meta.url)).text()
   const stored = await db.raw.snapshot().scan().toArray()
   const shape = stored.pop()
   expect(spaced(shape?.[0] ?? new Uint8Array())).toBe("02 75 00 15 02")

@@ -3,7 +3,7 @@
  * column family, so that a single memtable holds them, and a crash leaves all families at the same batch.
  *
  * RocksDB's write-ahead log is off. Its memtables are flushed in order, so a crash loses only a suffix of the writes.
- * With the log on, and without a sync for each write, a crash could lose writes in the middle: see docs/decisions/0016.
+ * With the log on, and without a sync for each write, a crash could lose writes in the middle: see docs/internals/decisions/0016.
  *
  *     key:    space (1 byte, see spaces.ts), then the key of the engine's user
  *     value:  stamp (6 bytes, see RangeTombstones.ts), then the value

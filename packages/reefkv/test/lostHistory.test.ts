@@ -1,4 +1,4 @@
-/** What the users of a feed do once a store has answered it: docs/feed-history.md. */
+/** What the users of a feed do once a store has answered it: docs/internals/feed-history.md. */
 import { afterEach, expect, mock, test } from "bun:test"
 import { Effect } from "effect"
 import { watch } from "../../database/src/background/changes.ts"

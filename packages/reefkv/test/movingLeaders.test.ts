@@ -1,4 +1,4 @@
-/** A feed stays proven while the leadership moves faster than initial scans end: docs/feed-history.md. */
+/** A feed stays proven while the leadership moves faster than initial scans end: docs/internals/feed-history.md. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { Trace, World } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"

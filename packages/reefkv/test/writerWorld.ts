@@ -99,7 +99,7 @@ export const gated = (archive: Archive, isGated: (name: string) => boolean) => {
 /** Another connection to the same objects, without faults. */
 export const viewOf = ({ objects }: Archive) => makeMemoryArchive({ objects })
 
-/** The transactional keys at a time, by the plain rule of docs/formats.md. It shares no code with the replay of a restore. */
+/** The transactional keys at a time, by the plain rule of docs/internals/formats.md. It shares no code with the replay of a restore. */
 export const keysAt = Effect.fnUntraced(function* (faulty: Archive, atMs?: number) {
   const archive = viewOf(faulty)
   const { base, target } = yield* planRestore((yield* readTimeline(archive))!, atMs)

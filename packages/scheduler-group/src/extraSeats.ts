@@ -1,6 +1,6 @@
 /**
  * Limits extra nodes to a minority of the scheduler group's voters. An extra node is not in its own list of peers, and
- * may be stopped permanently at any time (docs/decisions/0044-extra-nodes.md).
+ * may be stopped permanently at any time (docs/internals/decisions/0044-extra-nodes.md).
  */
 import type { MemberStatus } from "./GroupView.ts"
 import type { Nodes } from "./Nodes.ts"

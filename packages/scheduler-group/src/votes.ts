@@ -1,7 +1,7 @@
 /**
  * Decides which members vote, and which nodes get or lose a seat (a membership in the scheduler group). Learners that
  * have caught up become voters in such a way that the number of voters is odd, because two voters lose their quorum
- * when either dies (docs/decisions/0010-voters-grow-by-two.md).
+ * when either dies (docs/internals/decisions/0010-voters-grow-by-two.md).
  *
  * In a cluster of nodes, a member is replaced if it has been silent for too long, if its stores are removed
  * (removeNode.ts), if a standby has a better location (zones.ts), or if it is an extra node and a permanent node can

@@ -1,6 +1,6 @@
 /**
  * Converts a region of a cluster with API version `dual` into the form that TiKV's transactional clients are given
- * (docs/decisions/0030-one-default.md).
+ * (docs/internals/decisions/0030-one-default.md).
  *
  * These clients fail on a region bound that is not in memcomparable encoding. Such a bound is therefore rounded up to
  * the next memcomparable key. The rounded region contains the same transactional keys as the real region, but different

@@ -1,5 +1,5 @@
 /**
- * The format of an encrypted object (docs/formats.md): a header, and frames of AES-256-GCM.
+ * The format of an encrypted object (docs/internals/formats.md): a header, and frames of AES-256-GCM.
  *
  * Each object has its own key, derived from the user's key, a random salt and the object's name. The number of a frame
  * can therefore serve as its nonce, and a renamed object does not decrypt. The nonce also says whether the frame is the

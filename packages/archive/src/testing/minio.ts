@@ -65,7 +65,7 @@ const freePort = (): number => {
 }
 
 export const startMinio = async ({ port = freePort() }: { readonly port?: number } = {}): Promise<Minio> => {
-  if (minioPath === undefined) throw new Error("There is no minio on PATH. See docs/contributing.md")
+  if (minioPath === undefined) throw new Error("There is no minio on PATH. See docs/internals/contributing.md")
   const home = mkdtempSync(join(tmpdir(), "reefkv-minio-"))
   const log = join(home, "errors.log")
   const s3 = {

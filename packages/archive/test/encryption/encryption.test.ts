@@ -28,7 +28,7 @@ const refusalOf = async (archive, name: string) => {
 }
 
 test.each([0, 1, frameBytes - 1, frameBytes, frameBytes + 1, 2 * frameBytes])(
-  "an object of %d bytes is stored as docs/formats.md says",
+  "an object of %d bytes is stored as docs/internals/formats.md says",
   async (length) => {
     const { archive, objects } = place()
     const content = pattern(length)

@@ -1,7 +1,7 @@
 /**
  * A data file with sorted keys and values: "REEFKV-1", and then items as in `items.ts` of @reefkv/wire. The checksum of
  * the whole file is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256
- * (docs/decisions/0024). For a compressed file, the size and the checksum refer to the uncompressed bytes.
+ * (docs/internals/decisions/0024). For a compressed file, the size and the checksum refer to the uncompressed bytes.
  */
 import { type Archive, ArchiveError } from "@reefkv/archive/internal"
 import { crc32 } from "@reefkv/checksum"

@@ -1,5 +1,5 @@
 /**
- * One object of a continuous backup's log, and its content, which envelope.ts compresses. docs/formats.md has an example.
+ * One object of a continuous backup's log, and its content, which envelope.ts compresses. docs/internals/formats.md has an example.
  *
  *   length of the head (4 bytes) │ head, as JSON │ changes
  *

@@ -3,7 +3,7 @@
  *
  * - if the log continues no base, as at the first start and after a gap;
  * - if a restored database cannot build on the newest base;
- * - if a store cannot tell whether its history was lost, so that the log may lack commits (docs/feed-history.md);
+ * - if a store cannot tell whether its history was lost, so that the log may lack commits (docs/internals/feed-history.md);
  * - if the log has grown larger than the last base, because a restore would then spend most of its time on the log;
  * - once a day. If the log has no changes, only the checksums of the base are computed first, and it is uploaded only
  *   if they differ. They can differ because of etcd's keys, which the log does not cover.

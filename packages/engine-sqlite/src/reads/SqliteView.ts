@@ -4,7 +4,7 @@
  *
  * Every result is verified. Each row has its own checksum. To verify that a row is absent, or that a scan is complete
  * at its ends, the keys of the two neighbouring rows are verified. This suffices because a corrupt key stays at its old
- * position in the tree, and can only hide keys next to it. The proof is in docs/decisions/0008.
+ * position in the tree, and can only hide keys next to it. The proof is in docs/internals/decisions/0008.
  */
 
 import {

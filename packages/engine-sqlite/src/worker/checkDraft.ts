@@ -30,7 +30,7 @@ export const checkLimits = { stepBytes: 16 * 1024 * 1024 }
  * quick to check.
  */
 const rowBytes = 2048
-/** The position after the last row. It stays in the new `data.db`, so it must be short (docs/formats.md). */
+/** The position after the last row. It stays in the new `data.db`, so it must be short (docs/internals/formats.md). */
 export const pagesPosition = "pages"
 const cacheBytes = 1024 * 1024
 /** The rows of `store_info` that identify the file's engine, role and store. */

@@ -1,4 +1,4 @@
-/** Puts the transactional client together from the parts in txn/. docs/commit.md lists them. */
+/** Puts the transactional client together from the parts in txn/. docs/internals/commit.md lists them. */
 import { makeAllKeyspacesCodec } from "@reefkv/wire"
 import { Effect, Random, type Scope } from "effect"
 import { countOf, timeoutOf } from "../contract/arguments.ts"

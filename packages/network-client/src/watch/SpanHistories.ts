@@ -1,6 +1,6 @@
 /**
  * Tracks the Raft log positions up to which the spans of a Watcher have read, and whether the stores have proved that
- * they still have them. See docs/feed-history.md.
+ * they still have them. See docs/internals/feed-history.md.
  *
  * Either everything that a stream has sent is covered by positions that the spans still hold, or the stream is marked
  * unproven. A store cannot go back to an older copy without ending its streams. So when an unproven stream ends, its

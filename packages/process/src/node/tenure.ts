@@ -1,4 +1,4 @@
-/** Decides from a node's list of peers whether the node is permanent or extra (docs/decisions/0044-extra-nodes.md). */
+/** Decides from a node's list of peers whether the node is permanent or extra (docs/internals/decisions/0044-extra-nodes.md). */
 import { metapb } from "@reefkv/wire"
 
 /**

@@ -1,4 +1,4 @@
-/** A writer takes a base if a store cannot tell whether its history was lost: docs/feed-history.md. */
+/** A writer takes a base if a store cannot tell whether its history was lost: docs/internals/feed-history.md. */
 import { expect, test } from "bun:test"
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { restoreAt } from "@reefkv/backup/internal"

@@ -1,5 +1,5 @@
 /**
- * The sweep of the commit (docs/commit.md): each way to commit, each of its requests, and each accident, on ReefKV's
+ * The sweep of the commit (docs/internals/commit.md): each way to commit, each of its requests, and each accident, on ReefKV's
  * stores and on the imitation of TiKV. `verdict` has the rule that every case must keep.
  *
  * The files in `expected/` record the outcome and the requests of each case, with "|" where the call returned.

@@ -39,7 +39,7 @@ const partsOf = (key: string) => unpack(Buffer.from(key, "latin1"))
 const dump = async (db: Database) =>
   new Map((await db.raw.snapshot().scan().toArray()).map(([key, value]) => [text(key), text(value)]))
 
-/** Describes a key by the table in docs/formats.md. */
+/** Describes a key by the table in docs/internals/formats.md. */
 const kindOf = (key: string): string => {
   const [name, space, first, ...rest] = partsOf(key)
   if (name === "") return ["counter", "lock", "row expiry", "filler", "counter time", "counter expiry"][space]

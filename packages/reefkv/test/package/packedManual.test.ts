@@ -22,7 +22,7 @@ test("the pages for users keep all their links, and other pages name the source 
   const forUsers = pages.filter((page) => /^(llms|README|docs\/(README|guide|reference))/.test(page))
   expect(forUsers).toContain("docs/guide/kubernetes.md")
   expect(forUsers.filter((page) => read(page).includes("` in the repository)"))).toEqual([])
-  expect(read("docs/split.md")).toContain("/command/split.ts` in the repository)")
+  expect(read("docs/internals/split.md")).toContain("/command/split.ts` in the repository)")
 })
 
 test("each picture is shown on a page", () => {

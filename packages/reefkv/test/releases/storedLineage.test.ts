@@ -1,4 +1,4 @@
-/** The lineages that a release stored still prove which writes were kept: docs/feed-history.md. make.ts wrote them. */
+/** The lineages that a release stored still prove which writes were kept: docs/internals/feed-history.md. make.ts wrote them. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { open } from "@reefkv/client"

@@ -1,7 +1,7 @@
 /**
  * The rules for extra stores. A node is extra if it joins the cluster with a list of peers that does not include
  * itself. Such a node may be stopped for good at any time. All other stores are permanent, and keep a majority of each
- * region's voters (docs/decisions/0044-extra-nodes.md).
+ * region's voters (docs/internals/decisions/0044-extra-nodes.md).
  */
 import { findPeer, metapb, type StoreId } from "@reefkv/wire"
 import type { Liveness } from "../contract/SchedulerService.ts"

@@ -1,5 +1,5 @@
 /**
- * Advances the cluster's safe point automatically when stores report (docs/decisions/0031-garbage-collection.md). The
+ * Advances the cluster's safe point automatically when stores report (docs/internals/decisions/0031-garbage-collection.md). The
  * safe point is not advanced in these cases:
  *
  * - A client program has moved the safe point, or a TiDB is running. That program stays in charge of GC until the

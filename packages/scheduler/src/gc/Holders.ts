@@ -1,6 +1,6 @@
 /**
  * Decides how far automatic GC may move the safe point, from the old locks and reads that the stores report. A cluster and an
- * embedded store share these rules. See docs/decisions/0031-garbage-collection.md.
+ * embedded store share these rules. See docs/internals/decisions/0031-garbage-collection.md.
  */
 import { composeTimestamp, type pdpb, physicalMsOf } from "@reefkv/wire"
 import { later } from "../common/later.ts"

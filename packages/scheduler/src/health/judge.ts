@@ -1,6 +1,6 @@
 /**
  * Decides which stores or scheduler members are faulty at this moment, as a pure function of their health reports
- * (docs/decisions/0037-measured-health.md). Each gets at most one fault, the first that applies in this order: silent,
+ * (docs/internals/decisions/0037-measured-health.md). Each gets at most one fault, the first that applies in this order: silent,
  * slow disk, slow process, bad links, lagging. The order matters because each fault also causes the symptoms of the
  * later faults.
  */

@@ -115,7 +115,7 @@ export const checkStep = (step: OperatorStep, region: RegionInfo): string | unde
       return samePeer(region, step) === undefined ? `peer ${step.peerId} is not on store ${step.storeId}` : undefined
     case "removePeer":
       // Never ask a leader to remove itself: it may apply its removal before the other voters know that the removal is
-      // committed (docs/decisions, number 9).
+      // committed (docs/internals/decisions, number 9).
       return region.leader?.storeId === step.storeId ? "the leader must not remove itself" : undefined
     case "enterJoint": {
       // Give up if a peer to be demoted has become the leader since the plan was made. A leader rejects its own

@@ -282,8 +282,8 @@ describe("leases", () => {
     ))
 })
 
-test("the record of a revision has the bytes of docs/formats.md", async () => {
-  const page = await Bun.file(new URL("../../../../docs/formats.md", import.meta.url)).text()
+test("the record of a revision has the bytes of docs/internals/formats.md", async () => {
+  const page = await Bun.file(new URL("../../../../docs/internals/formats.md", import.meta.url)).text()
   const key = bytes("a")
   const put = { key, value: bytes("1"), createRevision: 2, modRevision: 2, version: 1, lease: 0n }
   const deletion = mvccpb.KeyValue.create({ key, modRevision: 3 })

@@ -1,6 +1,6 @@
 /**
  * Chooses the region bounds that a client gets in a cluster of API version dual: exact bounds for raw clients, and
- * rounded bounds for transactional clients (docs/decisions/0030-one-default.md).
+ * rounded bounds for transactional clients (docs/internals/decisions/0030-one-default.md).
  *
  * A request does not say whether its client is raw or transactional. But a transactional client asks only for
  * memcomparable keys. So a connection counts as transactional until it asks for any other key, and as raw from then on.

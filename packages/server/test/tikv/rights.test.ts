@@ -112,7 +112,7 @@ const forAdmins: Readonly<Record<string, Request>> = {
   // The region has keys of others.
   MvccGetByStartTs: { startTs: 5n }
 }
-/** For all clients; see docs/decisions/0022-rights.md. */
+/** For all clients; see docs/internals/decisions/0022-rights.md. */
 const forAll = ["KvCheckSecondaryLocks"]
 
 interface Sent {

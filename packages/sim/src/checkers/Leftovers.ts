@@ -35,7 +35,7 @@ export const unlessUnreadable = (look: () => string | undefined): string | undef
   }
 }
 
-/** Finds a leftover among the store's own records. Their keys are text: see docs/formats.md. */
+/** Finds a leftover among the store's own records. Their keys are text: see docs/internals/formats.md. */
 const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
   const byRegion = new Map<number, Map<string, Uint8Array>>()
   let stray: string | undefined

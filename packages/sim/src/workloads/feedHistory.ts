@@ -1,5 +1,5 @@
 /**
- * Tests change feeds in a cluster that loses no commit (docs/feed-history.md). Stores are killed and lose power, while
+ * Tests change feeds in a cluster that loses no commit (docs/internals/feed-history.md). Stores are killed and lose power, while
  * regions split, merge and compact their logs. No feed may fail with a report of lost history, and no feed may miss a
  * change.
  */

@@ -1,4 +1,4 @@
-/** What feeds are told after restarts, and after a return to an older copy: docs/feed-history.md. */
+/** What feeds are told after restarts, and after a return to an older copy: docs/internals/feed-history.md. */
 
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { needsKnownHistory } from "@reefkv/network-client/internal"

@@ -111,7 +111,7 @@ export class InitialScans {
   )
 
   /**
-   * Gives a returning client this leader's position, if that hides nothing from a later verdict (docs/feed-history.md).
+   * Gives a returning client this leader's position, if that hides nothing from a later verdict (docs/internals/feed-history.md).
    * The leadership can move on during a long scan, and the next leader could not prove the client's older position.
    */
   private advancePositions(registration: Registration): undefined {

@@ -1,5 +1,5 @@
 /**
- * A store's part in advancing the GC safe point (docs/decisions/0031-garbage-collection.md). One round:
+ * A store's part in advancing the GC safe point (docs/internals/decisions/0031-garbage-collection.md). One round:
  *
  *   take a timestamp ─▶ resolve the led regions ─▶ report them, and the timestamps that clients use
  *     ─▶ the scheduler's orders: refuse reads below the safe points, delete versions, resolve old locks

@@ -1,7 +1,7 @@
 /**
  * Guards against writes at timestamps far in the future. A lock, a rollback record or a version at such a timestamp
  * would block its key until that time. These functions hold back a suspicious write until the scheduler has confirmed
- * its timestamp. See docs/decisions/0012.
+ * its timestamp. See docs/internals/decisions/0012.
  */
 import { composeTimestamp, equalBytes, kvrpcpb, physicalMsOf } from "@reefkv/wire"
 import type { Environment, UnconfirmedCommit } from "../command/Command.ts"

@@ -11,7 +11,7 @@ const ts = fc.bigInt({ min: 1n, max: 0xffff_ffff_ffff_ffffn })
 const key = fc.uint8Array({ minLength: 1, maxLength: 40 })
 const shortValue = fc.option(fc.uint8Array({ maxLength: 255 }), { nil: undefined })
 
-test("the bytes are those of docs/formats.md", async () => {
+test("the bytes are those of docs/internals/formats.md", async () => {
   const { stored } = mvccKey(bytes("ab"))
   const lock: LockRecord = {
     type: "put",
@@ -23,7 +23,7 @@ test("the bytes are those of docs/formats.md", async () => {
     txnSize: 0n,
     minCommitTs: 11n
   }
-  const page = await Bun.file(new URL("../../../../docs/formats.md", import.meta.url)).text()
+  const page = await Bun.file(new URL("../../../../docs/internals/formats.md", import.meta.url)).text()
   for (const value of [
     stored,
     encodeLock(lock),

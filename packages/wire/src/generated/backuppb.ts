@@ -2,7 +2,7 @@
  * Generated from proto/backuppb.proto by `bun run generate`; do not edit.
  *
  * ReefKV's own: reads ranges for backups, as bytes that can be written to a file as they are.
- * docs/decisions/0024-backups.md
+ * docs/internals/decisions/0024-backups.md
  */
 
 import type { Codec } from "../codec/Codec.ts"

@@ -1,7 +1,7 @@
 /**
  * Generated from proto/grouppb.proto by `bun run generate`; do not edit.
  *
- * ReefKV's own: how the members of a group of schedulers find each other. docs/decisions/0028-scheduler-group.md
+ * ReefKV's own: how the members of a group of schedulers find each other. docs/internals/decisions/0028-scheduler-group.md
  */
 
 import type { Codec } from "../codec/Codec.ts"

@@ -34,7 +34,7 @@ export const PeerRole = {
 /** Open, as in proto3: a newer peer may send a number that has no name here. */
 export type PeerRole = (typeof PeerRole)[keyof typeof PeerRole] | (number & {})
 
-/** ReefKV's own: whether a store stays. docs/decisions/0044-extra-nodes.md */
+/** ReefKV's own: whether a store stays. docs/internals/decisions/0044-extra-nodes.md */
 export const Tenure = {
   Permanent: 0,
   /** An extra node, which holds a minority of each region. */
@@ -396,7 +396,7 @@ export const Store: Codec<Store> = {
   decode: readStore
 }
 
-/** ReefKV's own: which process runs a store, and how far its data directory has come. docs/decisions/0027-older-copies.md */
+/** ReefKV's own: which process runs a store, and how far its data directory has come. docs/internals/decisions/0027-older-copies.md */
 export interface StoreRun {
   /** Random, drawn at each start of the process. */
   id: number
@@ -614,7 +614,7 @@ export const StoreAbilities: Codec<StoreAbilities> = {
   decode: readStoreAbilities
 }
 
-/** ReefKV's own: what a store, or a member of a group of schedulers, has measured. docs/decisions/0037-measured-health.md */
+/** ReefKV's own: what a store, or a member of a group of schedulers, has measured. docs/internals/decisions/0037-measured-health.md */
 export interface HealthReport {
   /** The time between two probes to another store. */
   probeIntervalMs: number
@@ -1452,7 +1452,7 @@ export const Peer: Codec<Peer> = {
   decode: readPeer
 }
 
-/** ReefKV's own: a committed entry of a region's Raft log. See docs/feed-history.md. */
+/** ReefKV's own: a committed entry of a region's Raft log. See docs/internals/feed-history.md. */
 export interface LogPosition {
   regionId: number
   version: number

@@ -1,7 +1,7 @@
 /**
  * Generated from proto/recoverypb.proto by `bun run generate`; do not edit.
  *
- * ReefKV's own: brings back regions that have lost most of their replicas for good. docs/decisions/0021-lost-quorum.md
+ * ReefKV's own: brings back regions that have lost most of their replicas for good. docs/internals/decisions/0021-lost-quorum.md
  */
 
 import type { Codec } from "../codec/Codec.ts"

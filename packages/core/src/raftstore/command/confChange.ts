@@ -75,7 +75,7 @@ export const proposeConfChange = (
 }
 
 /**
- * A leader must not propose its own removal: the remaining voters could need its vote after it is destroyed (docs/decisions,
+ * A leader must not propose its own removal: the remaining voters could need its vote after it is destroyed (docs/internals/decisions,
  * 0009). It may propose a joint configuration that demotes it, because it still votes there and can transfer the leadership. PD
  * replaces the peer of a leader in this way. The leader must not leave the joint configuration before the transfer.
  * Source: tikv raftstore `check_conf_change`; pd `buildStepsWithJointConsensus`.

@@ -1,6 +1,6 @@
 /**
  * The changes that recover a region after most of its voters are permanently lost. They do not go through the log,
- * because no entry can be committed. See command/recover.ts and docs/decisions/0021-lost-quorum.md.
+ * because no entry can be committed. See command/recover.ts and docs/internals/decisions/0021-lost-quorum.md.
  */
 import type { metapb, PeerId, RegionId } from "@reefkv/wire"
 

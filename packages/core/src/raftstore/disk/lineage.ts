@@ -1,6 +1,6 @@
 /**
  * A region's lineage: the list of log segments that produced its data. The lineage proves to a change feed that the
- * entries which the feed has read were either kept or lost. docs/feed-history.md explains the proof.
+ * entries which the feed has read were either kept or lost. docs/internals/feed-history.md explains the proof.
  *
  * A segment is a run of applied entries with one region version and one term. It is stored as the position of its last
  * entry. The newest segment implicitly ends at the applied index, so the record is written only after an election or a

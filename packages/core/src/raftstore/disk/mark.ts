@@ -1,6 +1,6 @@
 /**
  * The mark of the data directory: counters that reveal whether the directory was replaced by an older copy
- * (docs/decisions/0027-older-copies.md). The mark is stored as the state of group 0 of the Raft log, which no region
+ * (docs/internals/decisions/0027-older-copies.md). The mark is stored as the state of group 0 of the Raft log, which no region
  * uses. The danger of an older copy is its missing votes and log entries, so the mark shares their file and their sync.
  */
 import type { GroupAppend, RaftLogService } from "@reefkv/engine"

@@ -1,6 +1,6 @@
 /**
  * A store's measurements of its disk, its thread and its links to other stores
- * (docs/decisions/0037-measured-health.md). This class makes no decisions: the scheduler compares the stores. The tick
+ * (docs/internals/decisions/0037-measured-health.md). This class makes no decisions: the scheduler compares the stores. The tick
  * timer and the router update it outside the store's loop, because the loop may be blocked on the disk.
  */
 import type { metapb, raft_serverpb, StoreId } from "@reefkv/wire"

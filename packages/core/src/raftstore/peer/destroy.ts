@@ -14,7 +14,7 @@
  *
  * If the store crashes before the batch is written, the peer is unchanged. If it crashes later, its next start finds the
  * tombstone and deletes the log. The tombstone contains the peer id, so that a late message cannot create the peer again, and
- * the position of the conf change that removed it (docs/decisions/0009-tombstones-reject-vote-requests.md).
+ * the position of the conf change that removed it (docs/internals/decisions/0009-tombstones-reject-vote-requests.md).
  */
 
 import type { KeyRange } from "@reefkv/engine"

@@ -145,7 +145,7 @@ const answerFromTombstone = (
 /**
  * Rejects a vote request that is addressed to a destroyed peer. The rejection's commit index is the position of the
  * conf change that removed the peer. Without that index, the remaining voter could wait forever for this vote
- * (docs/decisions/0009-tombstones-reject-vote-requests.md).
+ * (docs/internals/decisions/0009-tombstones-reject-vote-requests.md).
  */
 const answerForRemoved = (store: StoreState, region: metapb.Region, { message, from, to }: Addressed): void => {
   const asked = fromEraft(message.message)

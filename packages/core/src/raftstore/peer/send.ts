@@ -45,7 +45,7 @@ export const sendAll = (store: StoreState, peer: Peer, messages: ReadonlyArray<M
 /**
  * Tells the removed peer `to` to destroy itself. `epoch` is the region's epoch after the removal. `change` is the
  * position of the last conf change that the sender has applied. That position is sent in the fields `commit` and
- * `priority`, and the removed peer stores it in its tombstone (docs/decisions/0009-tombstones-reject-vote-requests.md).
+ * `priority`, and the removed peer stores it in its tombstone (docs/internals/decisions/0009-tombstones-reject-vote-requests.md).
  */
 export const sendTombstone = (
   store: StoreState,

@@ -1,4 +1,4 @@
-/** The lineage that a store writes in an unsafe recovery, and deletes with a replica: docs/feed-history.md. */
+/** The lineage that a store writes in an unsafe recovery, and deletes with a replica: docs/internals/feed-history.md. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { eraftpb, metapb } from "@reefkv/wire"

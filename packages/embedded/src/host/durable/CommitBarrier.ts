@@ -1,6 +1,6 @@
 /**
  * The part of the write gate for `backup: { durable: true }`. It holds back every reply that reveals a commit which is
- * not in the backup archive yet. docs/decisions/0042-continuous-backup.md gives the reasons.
+ * not in the backup archive yet. docs/internals/decisions/0042-continuous-backup.md gives the reasons.
  *
  *   the committing request arrives ─▶ its keys count as unarchived ─▶ the store commits
  *     ─▶ the backup writer uploads the commit ─▶ all replies about these keys are released

@@ -1,5 +1,5 @@
 /**
- * The commit of a transaction, after Google's Percolator. docs/commit.md has a worked example.
+ * The commit of a transaction, after Google's Percolator. docs/internals/commit.md has a worked example.
  *
  *   1. choose the protocol   chooseProtocol.ts   makes the `plan`
  *   2. prewrite              prewrite.ts         locks every written key, with its new value

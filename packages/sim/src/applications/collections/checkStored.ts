@@ -1,4 +1,4 @@
-/** Checks the stored keys of the collection as docs/formats.md describes them: rows, index entries and expiries. */
+/** Checks the stored keys of the collection as docs/internals/formats.md describes them: rows, index entries and expiries. */
 import {
   decodeRow,
   decodeValue,

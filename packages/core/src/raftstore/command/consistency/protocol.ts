@@ -10,7 +10,7 @@
  * 4. A replica whose hash differs from the verdict halts, even if it is the leader. The scheduler replaces it.
  *
  * A log can still hold a `verifyHash` entry of release 0.6, which has its leader's hash and no majority mark. See
- * docs/decisions/0045-majority-of-hashes.md.
+ * docs/internals/decisions/0045-majority-of-hashes.md.
  */
 import { EMPTY, epochOf, equalBytes, type metapb, raft_serverpb, type StoreId } from "@reefkv/wire"
 import type { AdminCommand } from "../../codec/commandCodec.ts"

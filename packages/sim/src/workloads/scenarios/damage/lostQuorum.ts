@@ -1,6 +1,6 @@
 /**
  * Scenarios in which a region has permanently lost most of its replicas and continues from a surviving replica. They
- * run the code of `ctl unsafe remove-failed-stores` (docs/decisions/0021-lost-quorum.md).
+ * run the code of `ctl unsafe remove-failed-stores` (docs/internals/decisions/0021-lost-quorum.md).
  */
 import type { RecoveryAnswer, RecoveryRequest } from "@reefkv/core"
 import { carryOutRecovery, type Recovered } from "@reefkv/ctl/internal/recovery"
