@@ -196,7 +196,7 @@ describe("a list", () => {
 
 describe("a message", () => {
   test("about a missing right names all rights of the guide's policy", async () => {
-    const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/archives.md"), "utf8")
+    const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/backup.md"), "utf8")
     const rights = JSON.parse(/```json\n(.*?)```/s.exec(guide)[1]).Statement.flatMap(({ Action }) => Action)
     using s3 = await scriptedS3(refusal(403, "AccessDenied"))
     const { message, reason } = await s3.failureOf(readWhole(s3.archive, "a"))

@@ -14,12 +14,12 @@ const sections = [...new Set(tables.flatMap(Object.keys))].join("|")
 
 const textOf = (name) => readFileSync(join(import.meta.dir, `../../../../docs/guide/${name}.md`), "utf8")
 
-const pages = "operate monitoring backup upgrade recovery schedulers placement security space status".split(" ")
+const pages = "operate monitoring backup restore upgrade recovery security space".split(" ")
 
-/** Without the chapters and the sentences that are about separate processes. */
+/** Without the text about separate processes, and about an archive's keys, whose variables are not a node's settings. */
 const guides = pages
   .flatMap((name) => textOf(name).split(/^(?=## )/m))
-  .filter((chapter) => !/^## (Separate processes|Change the members|Grow from one scheduler)/.test(chapter))
+  .filter((chapter) => !/^## (Separate processes|Change the members|Grow from one scheduler|Encryption)/.test(chapter))
   .flatMap((chapter) => chapter.split(/(?<=\.\s)/))
   .filter((sentence) => !/\bseparate\b/i.test(sentence))
   .join("")
@@ -45,12 +45,8 @@ test("ctl config takes each change that the guides show, and each setting that t
   const commands = readFileSync(join(import.meta.dir, "../../../../docs/reference/command-line.md"), "utf8")
   const isCommand = (word) => new RegExp(`^#+ .* ${word}\`?$`, "m").test(commands)
   // In the other guides such words are also rights and kinds of problems.
-  const words = [
-    ...["placement", "space"]
-      .map(textOf)
-      .join()
-      .matchAll(/`([a-z]+(?:-[a-z]+)+)`/g)
-  ].map((match) => match[1])
+  const [placement] = /^## Survive the loss of a zone\n.*^## Schedulers\n/ms.exec(textOf("operate"))
+  const words = [...`${placement}${textOf("space")}`.matchAll(/`([a-z]+(?:-[a-z]+)+)`/g)].map((match) => match[1])
   expect(words).toContain("merge-schedule-limit")
   const isUnknown = (word) => String(changeOf(word, "1")).startsWith("unknown")
   expect(words.filter((word) => isUnknown(word) && !isCommand(word))).toEqual([])

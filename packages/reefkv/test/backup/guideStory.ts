@@ -1,5 +1,5 @@
 /**
- * docs/guide/continuous-backup.md with a real S3 server: an application under load is killed and loses its disk, starts again with
+ * docs/guide/{backup,restore}.md with a real S3 server: an application under load is killed and loses its disk, starts again with
  * its data, and undoes a wrong `clear()`. The programs and commands are those of the guide. The tests print what they have seen.
  */
 import { expect } from "bun:test"
@@ -9,7 +9,9 @@ import { awaitCondition } from "@reefkv/process/testing"
 
 export const timeoutMs = 240_000
 const loadMs = 1_500
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/continuous-backup.md"), "utf8")
+const guide = ["backup", "restore"]
+  .map((name) => readFileSync(join(import.meta.dir, `../../../../docs/guide/${name}.md`), "utf8"))
+  .join("")
 const blocks = [...guide.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, text]) => text.replaceAll(/ \\\n +/g, " ").trim())
 export const blockWith = (part) => blocks.find((text) => text.includes(part))
 export const argumentsWith = (part) => blockWith(part).split(" ").slice(1)

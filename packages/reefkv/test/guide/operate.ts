@@ -77,13 +77,15 @@ test(
     guide.turnTo("space.md")
     expect(await guide.read("Delete old versions at once")).toEqual([expect.stringContaining("the safe point is ")])
     guide.turnTo("backup.md")
-    await guide.read("Make a backup")
+    await guide.read("Make a manual backup")
 
     await using other = new Reader("operate.md")
     await other.runCommands(`${asAdmin}\nreefkv ctl certs /etc/reefkv --hosts 10.0.0.4,10.0.0.9`)
     await other.runCommands(onMachine(9)(node).replace(/--peers \S+/, ""))
-    await guide.read("Restore a backup")
-    await guide.read("Export and import")
+    guide.turnTo("restore.md")
+    await guide.read("Restore a manual backup")
+    guide.turnTo("import-export.md")
+    await guide.read("Keys outside collections")
     expect(await other.runCommands("reefkv ctl --pd 10.0.0.9:2379 get greeting")).toBe("hello\n")
 
     await guide.servers[0]?.kill()
@@ -134,7 +136,7 @@ test(
     await using guide = readerOf("security.md")
     const [certs = "", start = ""] = guide.blocks("Certificates").map(({ text }) => text)
     await guide.runCommands(`${certs}${start.replace(/^reefkv node .*$/m, asAdmin)}`)
-    guide.turnTo("schedulers.md")
+    guide.turnTo("operate.md")
     await guide.read("Separate processes")
     expect(await guide.runCommands(awaitWell)).toContain("3 of 3 send heartbeats")
   },

@@ -3,16 +3,20 @@ import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 
+/** The blocks of this chapter are the steps of one story, which mistakes/guide.system.test.ts runs. */
+const story = /^## Find, reproduce and fix a bug\n.*?(?=^## )/ms
+
 const examplesIn = (path: string) =>
   Array.from(
-    readFileSync(join(import.meta.dir, path), "utf8").matchAll(/^```ts\n(.*?)^```$/gms),
+    readFileSync(join(import.meta.dir, path), "utf8")
+      .replace(story, "")
+      .matchAll(/^```ts\n(.*?)^```$/gms),
     (match) => match[1] as string
   )
 const guide = (name: string) => `../../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../README.md": 2,
-  "../../../../docs/reference/collections.md": 1,
-  "../../../../docs/reference/reports.md": 1,
+  "../../../../docs/reference/collections.md": 2,
   [guide("adapters")]: 4,
   [guide("collections")]: 9,
   [guide("deploys")]: 1,
@@ -20,12 +24,11 @@ const exampleCounts = {
   [guide("expiry")]: 1,
   [guide("from-sql")]: 6,
   [guide("jobs")]: 5,
-  [guide("live")]: 1,
+  [guide("live")]: 2,
   [guide("simulate")]: 1,
   [guide("sql")]: 2,
   [guide("tenants")]: 1,
-  [guide("transactions")]: 4,
-  [guide("watches")]: 1
+  [guide("transactions")]: 4
 }
 const examples = Object.keys(exampleCounts).flatMap((path) =>
   examplesIn(path).map((example, i) => [`${basename(path)}, example ${i + 1}`, example] as const)

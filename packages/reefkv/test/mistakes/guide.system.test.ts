@@ -1,11 +1,12 @@
-/** Runs the code of docs/guide/find-a-bug.md, and compares the page's story with the real one. */
+/** Runs "Find, reproduce and fix a bug" of docs/guide/simulate.md, and compares the page's story with the real one. */
 import { expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-const page = readFileSync(join(import.meta.dir, "../../../../docs/guide/find-a-bug.md"), "utf8")
+const page = readFileSync(join(import.meta.dir, "../../../../docs/guide/simulate.md"), "utf8")
+const chapter = page.slice(page.indexOf("## Find, reproduce and fix a bug"))
 const blocksOf = (language: string) =>
-  Array.from(page.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, "gms")), ([, text]) => text)
+  Array.from(chapter.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, "gms")), ([, text]) => text)
 
 /** Any change to the client or the stores moves the times a little, and with them the ids and the details of errors. */
 const withoutTimes = (story: string) => story.replaceAll(/^ *\d+\.\d+ s |"\d+-\d+"|(?<=KvError \w+): .*/gm, "").trim()

@@ -1,5 +1,5 @@
 /**
- * What programs of early releases have left in a database, and the repairs that docs/reference/early-releases.md names.
+ * What programs of early releases have left in a database, and the repairs that docs/guide/upgrade.md names.
  * Each sample is a closed directory, and was made once, by the calls that the comments describe. Releases 0.2 to 0.4
  * cannot open the files of 0.13, so their `makeDatabase` wrote to an open store of 0.13, as it would to a cluster.
  */

@@ -67,7 +67,7 @@ export const findSchedulerRisks = (
       severity: problemSeverities[kind],
       count: own.length,
       text: `if ${host} dies, all transactions stop: it has ${voters.length === 1 ? "the only scheduler that votes" : `${own.length} of the ${voters.length} schedulers that vote`}`,
-      advice: "Run three schedulers or nodes, each on a machine of its own: docs/guide/schedulers.md.",
+      advice: "Run three schedulers or nodes, each on a machine of its own: docs/guide/operate.md.",
       storeIds: [],
       regionIds: []
     }))

@@ -15,7 +15,7 @@ import { scaled } from "../../../../process/src/testing/deadlines.ts"
 import { run } from "../../installable.ts"
 import { changesWith, hasCommit, previousRelease, releasedText } from "../../releases/checkout.ts"
 import { broken } from "./broken.ts"
-import { type Suite, suites, withoutSuite } from "./suites.ts"
+import { movedExamples, type Suite, suites, withoutSuite } from "./suites.ts"
 
 const suiteTimeoutMs = 1_800_000
 /** For the tests that set no timeout of their own. */
@@ -40,11 +40,13 @@ const examplesIn = (text: string, languages?: RegExp): ReadonlyArray<string> =>
     ? [text]
     : [...text.matchAll(/^```(\w+)\n.*?^```$/gms)].filter(([, name]) => languages.test(name)).map(([block]) => block)
 
-/** Whether each example is still in its file, and each test file still exists. */
+const placesOf = (path: string): ReadonlyArray<string> => (movedExamples[path] ?? [path]).map((one) => join(root, one))
+
+/** Whether each example is still in its file or where it has moved, and each test file still exists. */
 const runsToday = ({ blocks, examples, tests }: Suite): boolean =>
-  releasedFiles([...examples, tests]).every((path) => existsSync(join(root, path))) &&
+  releasedFiles([...examples, tests]).every((path) => placesOf(path).every(existsSync)) &&
   releasedFiles(examples).every((path) => {
-    const today = examplesIn(readFileSync(join(root, path), "utf8"), blocks)
+    const today = placesOf(path).flatMap((place) => examplesIn(readFileSync(place, "utf8"), blocks))
     return examplesIn(releasedText(path), blocks).every((example) => today.includes(example))
   })
 
@@ -86,7 +88,11 @@ const runSuite = async ({ only = "", tests }: Suite) => {
 
 describe.skipIf(!hasHistory)(`the manual of ${version}`, () => {
   test("suites.ts has each page with code, each program, and no file that the release lacks", () => {
-    const listed = [...suites.flatMap(({ examples, tests }) => [...examples, tests]), ...withoutSuite]
+    const listed = [
+      ...suites.flatMap(({ examples, tests }) => [...examples, tests]),
+      ...withoutSuite,
+      ...Object.keys(movedExamples)
+    ]
     expect(listed.filter((pattern) => releasedFiles([pattern]).length === 0)).toEqual([])
     const pages = releasedFiles(["docs/{guide,reference}/*.md"]).filter((path) => /^```\w/m.test(releasedText(path)))
     const all = new Set([...pages, ...releasedFiles(["examples/**/*.ts"]).filter((path) => !path.includes("/test/"))])

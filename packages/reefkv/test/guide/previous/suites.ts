@@ -105,6 +105,16 @@ export const suites: ReadonlyArray<Suite> = [
   }))
 ]
 
+/** The release's pages whose examples have moved, with the pages on which today's tests run them. */
+export const movedExamples: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "docs/guide/backup.md": ["docs/guide/backup.md", "docs/guide/restore.md", "docs/guide/import-export.md"],
+  "docs/guide/continuous-backup.md": ["docs/guide/backup.md", "docs/guide/restore.md"],
+  "docs/guide/find-a-bug.md": ["docs/guide/simulate.md"],
+  "docs/guide/schedulers.md": ["docs/guide/operate.md"],
+  "docs/guide/watches.md": ["docs/guide/live.md"],
+  "docs/reference/reports.md": ["docs/reference/collections.md"]
+}
+
 /** Pages whose code blocks are fragments, or need other languages or tools. The check of names covers their commands and options. */
 export const withoutSuite: ReadonlyArray<string> = [
   guides("archives,embedded-cluster,import-export,kubernetes,placement,restore,status,test,tikv-programs"),

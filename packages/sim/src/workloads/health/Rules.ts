@@ -1,5 +1,5 @@
 /**
- * Checks the guarantees of the status (docs/guide/status.md): it must report real faults, and must raise no false
+ * Checks the guarantees of the status (docs/guide/monitoring.md): it must report real faults, and must raise no false
  * alarm. A violation fails the run.
  */
 import type { Run } from "../../Run.ts"
