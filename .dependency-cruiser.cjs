@@ -220,8 +220,8 @@ module.exports = {
     only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "database", "disk", "embedded", "engine", "format", "network-client", "process", "sim-world", "sql", "wire"]),
     only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
     only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),
-    only("embedded", "packages/embedded", ["core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),
-    only("client", "packages/client", ["embedded", "network-client", "wire"]),
+    only("embedded", "packages/embedded", ["client", "core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),
+    only("client", "packages/client", ["network-client", "wire"]),
     {
       name: "raft-is-pure",
       comment: "one Raft group knows nothing of regions, engines, messages on the wire, or Effect's runtime",

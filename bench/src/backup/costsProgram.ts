@@ -18,7 +18,7 @@ const load = (name: string, from = "bench") => import(Bun.resolveSync(name, join
 const { Effect, Option, Stream }: typeof Effects = await load("effect")
 const { makeMemoryArchive }: typeof Archives = await load("@reefkv/archive/internal")
 const { embeddedEndpoint, restoreAt, runWriter }: typeof Backups = await load("@reefkv/backup/internal")
-const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/embedded/internal", "packages/client")
+const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/embedded/internal", "packages/reefkv")
 const { collection, unchecked }: typeof Reefkv = await load("reefkv")
 const { makeKv }: typeof import("@reefkv/client/internal") = await load("./src/facade/Kv.ts", "packages/client")
 

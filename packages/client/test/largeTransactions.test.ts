@@ -1,11 +1,11 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
 
 import { describe, expect, spyOn, test } from "bun:test"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
 import { errorpb } from "@reefkv/wire"
 import { Effect, Exit, FiberSet, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { seedOr } from "../../../scripts/testSeed.ts"
+import { makeEmbeddedClient } from "../../embedded/src/clients/embeddedClient.ts"
 import { clientsOfPart, type StorePart } from "../../embedded/src/inProcess/StorePart.ts"
 import { toText } from "../../network-client/src/contract/Bytes.ts"
 import type { BatchedRequest, Lane } from "../../network-client/src/store/BatchLane.ts"

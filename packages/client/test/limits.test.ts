@@ -1,8 +1,9 @@
 /** What exceeds a limit is refused without a retry, on every path, and the error says that nothing was written. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { Effect, Exit, Scope } from "effect"
+import { open } from "../../embedded/src/clients/open.ts"
 import { makeFakeCluster } from "../../network-client/test/FakeCluster.ts"
-import { connect, type Kv, open } from "../src/index.ts"
+import { connect, type Kv } from "../src/index.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const mib = 1024 * 1024

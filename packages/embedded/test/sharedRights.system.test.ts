@@ -15,7 +15,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open } from "../../client/src/index.ts"
+import { open } from "../src/clients/open.ts"
 import { errorOf, startProcess, until } from "./sharingProcesses.ts"
 
 setDefaultTimeout(120_000)

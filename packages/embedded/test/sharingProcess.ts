@@ -1,6 +1,6 @@
 /** A process with a directory open, for tests. Its parent sends it functions as text, and gets their results. */
 import { createInterface } from "node:readline"
-import { open } from "../../client/src/index.ts"
+import { open } from "../src/clients/open.ts"
 
 // The modules that are loaded on demand, while this process may still read them.
 await Promise.all(["../src/internal/index.ts", "@reefkv/engine-sqlite"].map((name) => import(name)))

@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { Readable } from "node:stream"
-import { open } from "../../client/src/index.ts"
+import { open } from "../src/clients/open.ts"
 
 /** As another process would, which does not know what this one has open. */
 export const openElsewhere = (options) => {

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Worker } from "node:worker_threads"
-import { open as openBytes } from "@reefkv/client"
+import { open as openBytes } from "@reefkv/embedded/internal"
 import { collection, KvError, open, unchecked } from "../src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-codes-"))

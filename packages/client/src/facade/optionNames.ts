@@ -1,5 +1,4 @@
 /** The names of the options that each kind of call accepts. */
-import type { EmbeddedOptions } from "@reefkv/embedded/internal"
 import type { ClientOptions } from "@reefkv/network-client/internal"
 import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
 import type {
@@ -18,13 +17,13 @@ import type { SignalOptions } from "./endedBy.ts"
 
 /** A record with one entry per option. The compiler checks that it has exactly the keys of `Options`. */
 type Names<Options> = Record<keyof Options, true>
-const namesOf = <Options>(names: Names<Options>): ReadonlyArray<string> => Object.keys(names)
+export const namesOf = <Options>(names: Names<Options>): ReadonlyArray<string> => Object.keys(names)
 
 const call: Names<CallOptions> = { timeoutMs: true, columnFamily: true }
 const write: Names<WriteOptions> = { ...call, atomic: true }
 const range: Names<KeyRangeOptions> = { prefix: true, start: true, end: true }
 const txnScan: Names<TxnScanOptions> = { ...range, limit: true, reverse: true, keysOnly: true }
-const client: Names<ClientOptions> = {
+export const clientOptionNames: Names<ClientOptions> = {
   timeoutMs: true,
   attemptTimeoutMs: true,
   regionsMax: true,
@@ -45,17 +44,6 @@ export const optionNames = {
   snapshot: namesOf<SnapshotOptions>({ timestamp: true, fromReplicas: true, timeoutMs: true }),
   watch: namesOf<WatchOptions & SignalOptions>({ ...range, since: true, signal: true }),
   garbage: namesOf<GarbageOptions>({ historyMs: true, timeoutMs: true }),
-  open: namesOf<EmbeddedOptions>({
-    directory: true,
-    engine: true,
-    historyMs: true,
-    memory: true,
-    mustExist: true,
-    onDamage: true,
-    onClockWarning: true,
-    onStoreWarning: true,
-    ...client
-  }),
   connect: namesOf<Omit<NetworkClientOptions, "endpoints">>({
     connectTimeoutMs: true,
     apiVersion: true,
@@ -67,6 +55,6 @@ export const optionNames = {
     connectionsPerStore: true,
     batchMax: true,
     tracing: true,
-    ...client
+    ...clientOptionNames
   })
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { open } from "../../src/index.ts"
+import { open } from "../../../embedded/src/clients/open.ts"
 
 test("a new store in memory reads without a promise after its process has stood still", async () => {
   await using kv = await open()

@@ -3,9 +3,10 @@
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import { Effect } from "effect"
+import { open } from "../../../embedded/src/clients/open.ts"
 import { scaled } from "../../../process/src/testing/deadlines.ts"
 import type { KvTransaction } from "../../src/facade/index.ts"
-import { connect, KvError, open } from "../../src/index.ts"
+import { connect, KvError } from "../../src/index.ts"
 import { makeRealCluster } from "../RealCluster.ts"
 
 /** The error of a call, thrown or rejected. */
@@ -81,7 +82,8 @@ describe("a call from JavaScript with wrong arguments is refused, and changes no
 describe("a program that forgets to close its store ends", () => {
   const run = async (opening: string): Promise<string> => {
     const program = `
-      import { connect, open } from "./src/index.ts"
+      import { open } from "../embedded/src/clients/open.ts"
+      import { connect } from "./src/index.ts"
       const kv = await ${opening}
       await kv.transaction((tx) => tx.put("a", "1"))
       console.log(await kv.snapshot().getString("a"))`

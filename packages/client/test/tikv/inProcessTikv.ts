@@ -20,7 +20,7 @@ import { WriteRounds } from "../../../network-client/src/store/WriteRounds.ts"
 // The client loads these at their first use, and virtual time would run on while their files are read.
 import "../../../network-client/src/txn/gc/tikv/collect.ts"
 import "../../../network-client/src/txn/history/tikv/ReadBarriers.ts"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
+import { makeEmbeddedClient } from "../../../embedded/src/clients/embeddedClient.ts"
 import type { AnyMethod, Backend, ServerId } from "./Behaviour.ts"
 import { type Front, makeFront } from "./Front.ts"
 import { inProcessBackend } from "./inProcessBackend.ts"

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
-import { open as openStore } from "@reefkv/client"
 import { encodeValue } from "@reefkv/format"
 import { openWritesMax, WriteQueue } from "../../../client/src/facade/WriteQueue.ts"
+import { open as openStore } from "../../../embedded/src/clients/open.ts"
 import { KvError } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"

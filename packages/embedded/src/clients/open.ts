@@ -1,17 +1,39 @@
-/**
- * `open`: an embedded store, without Effect. The store's code is imported by the first call, so a program that only
- * uses `connect` does not load it.
- */
+/** Opens an embedded store, with promises or as a layer of Effect. */
 
 import { resolve } from "node:path"
-import type { EmbeddedOptions, EmbeddedStore } from "@reefkv/embedded/internal"
-import { invalidArgument } from "@reefkv/network-client/internal"
+import type { Kv } from "@reefkv/client"
+import {
+  checkOptions,
+  checkSurplus,
+  clientOptionNames,
+  makeKv,
+  namesOf,
+  openClients,
+  withOrderedWrites,
+  wrongOptions
+} from "@reefkv/client/internal"
+import {
+  contextOf,
+  invalidArgument,
+  type KvError,
+  type RawClient,
+  type TxnClient
+} from "@reefkv/network-client/internal"
 import { shownType } from "@reefkv/wire/internal"
-import { checkOptions } from "./checkOptions.ts"
-import { type Kv, makeKv, openClients } from "./Kv.ts"
-import { optionNames } from "./optionNames.ts"
-import { withOrderedWrites } from "./orderedWrites.ts"
-import { checkSurplus } from "./surplusArguments.ts"
+import { Effect, Layer } from "effect"
+import { type EmbeddedOptions, type EmbeddedStore, makeEmbeddedClient } from "./embeddedClient.ts"
+
+const optionNames = namesOf<EmbeddedOptions>({
+  directory: true,
+  engine: true,
+  historyMs: true,
+  memory: true,
+  mustExist: true,
+  onDamage: true,
+  onClockWarning: true,
+  onStoreWarning: true,
+  ...clientOptionNames
+})
 
 /**
  * `open()` opens a store in memory, `open("some/directory")` one with SQLite files in that directory, which other
@@ -29,14 +51,20 @@ export const open = async (
 
 /** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
 export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
-  checkOptions("open", options, optionNames.open)
+  checkOptions("open", options, optionNames)
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, got ${shownType(options.directory)}`)
   }
   // Make the path absolute now, because engines open more files later, when the program may have changed its working
   // directory.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
-  const { makeEmbeddedClient } = await import("@reefkv/embedded/internal")
   const { clients, close } = await openClients(makeEmbeddedClient(absolute))
   return { ...makeKv(clients, close), embedded: clients.embedded }
 }
+
+/** Provides the clients of an embedded store; it is closed with the layer. */
+export const layerEmbedded = (options: EmbeddedOptions = {}): Layer.Layer<RawClient | TxnClient, KvError> =>
+  Layer.effectContext(Effect.map(opened(options), contextOf))
+
+const opened = (options: EmbeddedOptions): ReturnType<typeof makeEmbeddedClient> =>
+  wrongOptions("open", options, optionNames) ?? makeEmbeddedClient(options)

@@ -1,4 +1,5 @@
 export * from "../clients/embeddedClient.ts"
+export { layerEmbedded, open, openStore } from "../clients/open.ts"
 export { checkMustExist } from "../directory/checkMustExist.ts"
 export { readDamageNotes } from "../directory/damageNote.ts"
 export { LoadedMemoryEngine } from "../engines/builtIn.ts"

@@ -13,7 +13,7 @@ const startOwner = async ({ root, source }): Promise<Worker> => {
   writeFileSync(
     program,
     `import { parentPort, workerData } from "node:worker_threads"
-    import { open } from ${JSON.stringify(join(import.meta.dir, "../../../client/src/index.ts"))}
+    import { open } from ${JSON.stringify(join(import.meta.dir, "../../src/clients/open.ts"))}
     await (await open(workerData)).put("key", "value")
     parentPort.postMessage("opened")
     setInterval(() => {}, 60_000)`

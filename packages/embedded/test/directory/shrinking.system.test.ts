@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { open } from "../../../client/src/index.ts"
+import { open } from "../../src/clients/open.ts"
 import { noticeDeletion } from "../../src/directory/noticeDeletion.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-shrinking-"))

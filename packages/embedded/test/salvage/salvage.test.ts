@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { runScoped } from "@reefkv/engine/testing"
 import { nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
-import { open } from "../../../client/src/index.ts"
+import { open } from "../../src/clients/open.ts"
 import { type Loss, salvageToStage } from "../../src/internal/salvage.ts"
 import { directoryBytes, expectRefusal, scratch } from "../scratch.ts"
 

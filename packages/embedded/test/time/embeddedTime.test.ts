@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { MachineTime } from "@reefkv/scheduler"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
-import { open } from "../../../client/src/index.ts"
+import { open } from "../../src/clients/open.ts"
 import { machineTime } from "../../src/time/machineTime.ts"
 
 const hour = 3_600_000

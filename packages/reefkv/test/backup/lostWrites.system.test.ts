@@ -3,8 +3,7 @@ import { expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openByteStore } from "@reefkv/client"
-import { gateOf } from "@reefkv/embedded/internal"
+import { gateOf, open as openByteStore } from "@reefkv/embedded/internal"
 import { collection, open, unchecked } from "../../src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { existsSync, readdirSync, rmSync } from "node:fs"
 import { embeddedEndpoint, forgetHandovers } from "@reefkv/backup/internal"
-import { open as openByteStore } from "@reefkv/client"
+import { open as openByteStore } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import { open } from "../../src/index.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"

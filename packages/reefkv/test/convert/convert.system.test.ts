@@ -14,8 +14,8 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
-import { open } from "@reefkv/client"
 import { watchSyncs } from "@reefkv/disk/testing"
+import { open } from "@reefkv/embedded/internal"
 import { allFamilies, checkDirectoryMarker, Engine, WriteBatch } from "@reefkv/engine"
 import { takeLock } from "@reefkv/engine-sqlite/internal"
 import { startNode } from "@reefkv/process"
@@ -356,7 +356,7 @@ test.skipIf(!hasCommit(previousRelease.commit))(
     }
     const before = directoryBytes(files.root)
     const program = `
-    const { open } = await import("@reefkv/client")
+    const { open } = await import("@reefkv/embedded/internal")
     const { Effect, Layer } = await import("effect")
     const { engineFactory } = await import(${JSON.stringify(join(released, "packages/engine-sqlite/src/index.ts"))})
     const show = (opening) => opening.then(() => console.log("opened"), (error) => console.log(error.message))

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/client"
+import { open as openBytes } from "@reefkv/embedded/internal"
 import { open } from "../../src/index.ts"
 
 test.each([

@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/client"
+import { open as openBytes } from "@reefkv/embedded/internal"
 import { open } from "../../src/index.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-must-exist-"))

@@ -14,7 +14,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/client"
+import { open as openBytes } from "@reefkv/embedded/internal"
 import { rowSum } from "@reefkv/engine"
 import { collection, type DatabaseEvent, open, unchecked } from "../../src/index.ts"
 

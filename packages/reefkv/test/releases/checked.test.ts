@@ -1,7 +1,7 @@
 /** The saved position of a check, and a halt that is not final. make.ts wrote the files. */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
-import { open } from "@reefkv/client"
+import { open } from "@reefkv/embedded/internal"
 import { resumedCheck } from "@reefkv/engine/internal"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Effect } from "effect"

@@ -9,8 +9,7 @@ export const checkedFamilies = ["default", "lock", "write"]
 export const savedPosition = ["lock", Uint8Array.of(0x78, 0x61)] as const
 
 /** `load` imports a file of the release's folder `packages`. */
-export const writeChecked = async (load, Effect, directory: string) => {
-  const { open } = await load("client/src/index.ts")
+export const writeChecked = async (open, load, Effect, directory: string) => {
   const kv = await open(directory)
   await writeRaw(kv)
   const [region] = await Effect.runPromise(kv.client.regions())

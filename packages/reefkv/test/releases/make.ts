@@ -39,6 +39,10 @@ const checkout = resolve(positionals[0]!)
 const has = (path: string) => existsSync(join(checkout, path))
 const load = (path: string, root = checkout) => import(placeIn(root, path))
 const client = await load("client/src/index.ts")
+/** Up to 0.13, `open` was a part of the client. */
+const openOf = async (root = checkout) =>
+  (await load("client/src/index.ts", root)).open ?? (await load("embedded/src/clients/open.ts", root)).open
+const open = await openOf()
 const { Effect } = await import(Bun.resolveSync("effect", join(checkout, "packages/client")))
 const hasTransactions = has("packages/reefkv")
 /** The release that has nodes also has merges, migrations, and files that shrink. */
@@ -56,7 +60,7 @@ const split = (kv) => Effect.runPromise(kv.client.splitRegions([splitKey]))
 
 /** In a process of its own, which may kill itself. */
 const writeEmbedded = async (directory: string) => {
-  const kv = await client.open(directory)
+  const kv = await open(directory)
   await split(kv)
   await writeRaw(kv)
   if (hasTransactions) {
@@ -81,7 +85,7 @@ const writeAgedEmbedded = async (directory: string) => {
     for (let i = 0; i < mib; i++) await kv.put(`${prefix}${i}`, new Uint8Array(1 << 20))
   }
   const session = async (use) => {
-    await using kv = await client.open(directory)
+    await using kv = await open(directory)
     await use(kv)
   }
   await session(async (kv) => {
@@ -160,7 +164,7 @@ for (const end of ["closed", "killed"]) {
   if (later === undefined) continue
   await archive(`embedded-${end}-opened-by-${commitOf(later)}`, async (directory, pack) => {
     write(directory)
-    const { open } = await load("client/src/index.ts", resolve(later))
+    const open = await openOf(resolve(later))
     await open(join(directory, "store")).then(
       (kv) => kv.close(),
       (error) => console.log(error.message)
@@ -278,7 +282,7 @@ if (has("packages/embedded/src/convert")) {
 
 if (has("packages/engine/src/resumedCheck.ts")) {
   await archive("checked", async (directory, pack) => {
-    await writeChecked(load, Effect, directory)
+    await writeChecked(open, load, Effect, directory)
     pack(directory)
   })
 }

@@ -1,7 +1,7 @@
 /** The lineages that a release stored still prove which writes were kept: docs/internals/feed-history.md. make.ts wrote them. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { open } from "@reefkv/client"
+import { open } from "@reefkv/embedded/internal"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Effect } from "effect"
 import { judgePosition, readLineage } from "../../../core/src/raftstore/disk/lineage.ts"

@@ -1,8 +1,7 @@
 /** A start with `restoreIfEmpty` searches its data for unsent commits, unless it knows that there are none. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { join } from "node:path"
-import { openStore } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/embedded/internal"
+import { gateOf, openStore } from "@reefkv/embedded/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import * as differences from "../../../backup/src/handover/differences.ts"
 import { openWithBackup } from "../../src/backup/openWithBackup.ts"

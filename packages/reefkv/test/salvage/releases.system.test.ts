@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { open } from "@reefkv/client"
+import { open } from "@reefkv/embedded/internal"
 import { directoryBytes } from "@reefkv/process/testing"
 import { connect } from "../../../engine-sqlite/src/file/connection.ts"
 import { vacuum } from "../../../engine-sqlite/src/file/fileSpace.ts"

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { open as openKv } from "@reefkv/client"
+import { open as openKv } from "@reefkv/embedded/internal"
 import { salvageToStage } from "@reefkv/embedded/internal/salvage"
 import { openLoader } from "@reefkv/embedded/internal/staging"
 import { packKey } from "@reefkv/format"

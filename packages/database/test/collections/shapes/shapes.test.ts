@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { open as openStore } from "@reefkv/client"
+import { open as openStore } from "../../../../embedded/src/clients/open.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"

@@ -1,0 +1,17 @@
+/** Opens the store of an embedded database. Import this file lazily, so that a program which only connects loads no store. */
+import type { OnEvent } from "@reefkv/database/internal/api"
+import { type EmbeddedOptions, openStore } from "@reefkv/embedded/internal"
+
+/** Reports the store's warnings as events. Without a listener of the program, some stay in the store's log on stderr. */
+export const openEmbeddedStore = (
+  options: EmbeddedOptions,
+  onEvent: OnEvent,
+  hasListener: boolean
+): ReturnType<typeof openStore> =>
+  openStore({
+    ...options,
+    onDamage: (message) => onEvent({ type: "damaged", message }),
+    onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
+    ...(hasListener && { onStoreWarning: (message: string) => onEvent({ type: "store-warning", message }) }),
+    onClockWarning: (message) => onEvent({ type: "clock-set", message })
+  })
