@@ -1,5 +1,5 @@
 /**
- * The connections of docs/guide/limits.md behind a proxy that starts to drop their packets. The tests use the
+ * The connections of docs/internals/connections.md behind a proxy that starts to drop their packets. The tests use the
  * real timeouts, so they wait side by side. A connection that stays dead fails its test at the test's timeout.
  */
 import { expect, test } from "bun:test"

@@ -1,6 +1,6 @@
 /**
  * Decides what a store does about damage. damage.ts and mismatch.ts only classify errors and execute these actions.
- * docs/reference/damage.md shows the same table, and explains each fault and action.
+ * docs/internals/damage.md shows the same table and explains each fault. docs/reference/damage.md explains each action.
  */
 import type { HaltKind } from "../disk/damageRecord.ts"
 

@@ -6,8 +6,8 @@ import { decide, faults } from "../../../src/raftstore/peer/damagePolicy.ts"
 const roles = ["only voter", "needed voter", "spare"] as const
 
 /** The cells of the manual's table with this first heading. */
-const tableOf = (heading: string): Array<Array<string>> => {
-  const page = readFileSync(new URL("../../../../../docs/reference/damage.md", import.meta.url), "utf8")
+const tableOf = (path: string, heading: string): Array<Array<string>> => {
+  const page = readFileSync(new URL(`../../../../../docs/${path}`, import.meta.url), "utf8")
   const table = page.split("\n\n").find((block) => block.startsWith(`| ${heading} |`))!
   const cellsOf = (line: string) => line.split("|").map((cell) => cell.trim())
   return table
@@ -17,7 +17,7 @@ const tableOf = (heading: string): Array<Array<string>> => {
 }
 
 test("each fault in each situation has the action that the manual shows", () => {
-  const rows = tableOf("fault")
+  const rows = tableOf("internals/damage.md", "fault")
   expect(rows.map(([fault]) => fault)).toEqual(faults)
   for (const [fault, ...cells] of rows) {
     const actions = cells.slice(0, roles.length)
@@ -29,7 +29,7 @@ test("each fault in each situation has the action that the manual shows", () => 
 
 test("the manual explains each action", () => {
   const actions = faults.flatMap((fault) => roles.map((role) => decide(fault, { role, isStoreNeeded: false })))
-  expect(new Set(tableOf("action").map(([action]) => action))).toEqual(new Set(actions))
+  expect(new Set(tableOf("reference/damage.md", "action").map(([action]) => action))).toEqual(new Set(actions))
 })
 
 test("only a fault that proves no damage can end by a check, and no such fault leads to a final halt", () => {
