@@ -1,8 +1,8 @@
 /** A database in memory, with the export and import of `ctl`. */
 import { join } from "node:path"
 import { openStore } from "@reefkv/embedded/internal"
-import { makeDatabase } from "../../../database/src/database/Database.ts"
 import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
+import { makeDatabase } from "../../../database/src/database/makeDatabase.ts"
 import { BadInput } from "../../src/transfer/FileRow.ts"
 import { exportRows, importRows } from "../../src/transfer/index.ts"
 import type { ExportOptions, ImportOptions } from "../../src/transfer/options.ts"

@@ -4,12 +4,19 @@
  * there.
  */
 
+/** The most collection names in one event. */
+const collectionsMax = 8
+
 export class CallMeter {
   rowsRead = 0
   attempts = 1
   /** The index that is recommended for the call's first `find` that lacks an index. */
   advice: string | undefined
   readonly collections = new Set<string>()
+
+  onCollection(name: string): void {
+    if (this.collections.size < collectionsMax) this.collections.add(name)
+  }
 }
 
 let starting: CallMeter | undefined

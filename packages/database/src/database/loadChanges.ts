@@ -2,6 +2,7 @@
  * Loads upgrades, downgrades, changes of references, bulk deletions and the repair of old queues on demand, because few
  * processes call them.
  */
+import { hold } from "@reefkv/client"
 import { copyRowsModule } from "../collections/bulk/copyFrom.ts"
 import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
 import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
@@ -25,3 +26,6 @@ export const loadChanges = async (): Promise<Changes> => {
 
 /** Lets a call skip its `await`, which would change the order of the events in the run of a seed. */
 export const changesIfLoaded = (): Changes | undefined => loaded
+
+/** Returns the changes at once if they are loaded. The process stays alive while they load. */
+export const rareChanges = async () => changesIfLoaded() ?? hold(loadChanges())

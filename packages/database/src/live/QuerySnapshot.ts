@@ -6,10 +6,12 @@ import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
 import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
 import type { PlanRotation } from "../calls/PlanRotation.ts"
+import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
 import type { CountReader } from "../collections/queries/countKeys.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes/shapes.ts"
-import { makeTableReader } from "../collections/tables/makeTableReader.ts"
+import { publicTable, writingMethods } from "../collections/tables/publicTables.ts"
+import { TableReads } from "../collections/tables/TableReads.ts"
 import { type Counter, readCounter } from "../counters/storedCounter.ts"
 import { errorIn } from "../errors/errors.ts"
 import { isQueue } from "../queues/queue.ts"
@@ -23,23 +25,6 @@ const refusalOf = (method: string) => (): never => {
   throw errorIn("live", `a query can only read, but this one calls ${method}. Write in the loop over its results`)
 }
 /** The writing methods of a table. They throw a clear error, because an untyped program can still call them. */
-const writingMethods = [
-  "put",
-  "putMany",
-  "insert",
-  "insertMany",
-  "update",
-  "delete",
-  "deleteMany",
-  "clear",
-  "copyFrom",
-  "load",
-  "create",
-  "createMany",
-  "upsert",
-  "patch",
-  "expire"
-]
 const refusals = Object.fromEntries(writingMethods.map((method) => [method, refusalOf(method)]))
 const listRefusals = { update: refusalOf("update"), patch: refusalOf("patch"), delete: refusalOf("delete") }
 
@@ -69,12 +54,13 @@ export class QuerySnapshot {
   async begin(shapes: Shapes, plans: PlanRotation): Promise<DatabaseSnapshot> {
     const { dependencies, reader } = this
     dependencies.ts = await this.read(reader.timestamp)
+    const scope: CallScope = { isInRun: true }
     const view: DatabaseSnapshot = {
       in: (collection) => {
         if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
-        const table = makeTableReader({ shapes, plans, reader: () => reader }, collection, () => listRefusals)
-        return Object.assign(table, refusals)
+        const table = new TableReads({ shapes, plans, reader: () => reader }, collection, () => listRefusals)
+        return Object.assign(publicTable(table, scope), refusals)
       },
       total: async (key) => (await this.counter(partsOf(key))).total,
       expiresIn: async (key) => (await this.counter(partsOf(key))).leftMs,
@@ -85,7 +71,10 @@ export class QuerySnapshot {
         }),
       timestamp: reader.timestamp
     }
-    return Object.assign(view, { add: refusalOf("add"), deleteCounter: refusalOf("deleteCounter") })
+    return Object.assign(wrapMethods(view, scope, ["timestamp"]), {
+      add: refusalOf("add"),
+      deleteCounter: refusalOf("deleteCounter")
+    })
   }
 
   /** Ends the run. Later reads fail, because they would not be watched for changes. */

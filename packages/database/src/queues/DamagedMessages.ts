@@ -16,7 +16,7 @@ import {
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import { makeTable } from "../collections/tables/makeTable.ts"
+import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { errorIn, KvError } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
@@ -93,7 +93,7 @@ export class DamagedMessages {
     const id = await host.store.transaction(async (txn) => {
       const [bytes] = await valuesAt(txn, [storedKey])
       if (bytes === undefined || isMessage(bytes)) return undefined
-      const table = makeTable(transactionAccess(host.shapes, txn), messages)
+      const table = new TableCalls(transactionAccess(host.shapes, txn), messages)
       const rows = new QueueRows({ in: () => table, timestamp: () => txn.timestamp() }, messages)
       const locator = await rows.locators.get(...queueKeys.locator(serialOf(key)))
       const letter: Message = {

@@ -20,7 +20,7 @@ import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
 import { counted } from "@reefkv/wire/internal"
 import { afterPart } from "../calls/rowsChanged.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
-import { makeTableReader } from "../collections/tables/makeTableReader.ts"
+import { TableReads } from "../collections/tables/TableReads.ts"
 import { errorIn } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
@@ -104,11 +104,13 @@ export const makeBacklog = <Input, Output>(
   waiting: () => unreadLoop(list(host, queue, "waiting")),
   delayed: () => unreadLoop(list(host, queue, "delayed")),
   running: () => unreadLoop(list(host, queue, "running")),
-  purge: async (options = {}) => {
+  purge: async (given) => {
+    const options = given === undefined ? {} : given
     checkPurge(queue.name, options)
     return inOrder(undefined, () => purge(host, messagesOf(queue), options))
   },
-  purgeGroup: async (group, options = {}) => {
+  purgeGroup: async (group, given) => {
+    const options = given === undefined ? {} : given
     checkName(queue.name, "the group", group)
     checkPurge(queue.name, options)
     return inOrder(undefined, () => purge(host, messagesOf(queue), options, group))
@@ -195,7 +197,7 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
     for await (const page of pages) {
       const meant = page.filter((found) => isMeant(...found)).map(([key]) => key)
       const keys = await committedIn(
-        makeTableReader({ shapes, reader: () => atStart }, messages),
+        new TableReads({ shapes, reader: () => atStart }, messages),
         began,
         meant,
         snapshot().in(messages)

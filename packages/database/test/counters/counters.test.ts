@@ -6,7 +6,7 @@ import { KvError } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { Adder } from "../../src/counters/Adder.ts"
-import { makeDatabase } from "../../src/database/Database.ts"
+import { makeDatabase } from "../../src/database/makeDatabase.ts"
 import { storedKey } from "../../src/store/storedKey.ts"
 
 test("several processes that count at once, also in transactions, lose no addition", async () => {

@@ -4,7 +4,7 @@ import { open as openStore } from "../../../embedded/src/clients/open.ts"
 import { collection, connect, open, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { makeDatabase } from "../../src/database/Database.ts"
+import { makeDatabase } from "../../src/database/makeDatabase.ts"
 
 const serializable = { isolation: "serializable" } as const
 const log = collection("log", { key: [Number], value: unchecked() })

@@ -8,7 +8,7 @@ import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
 import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
-import { makeDatabase } from "../../src/database/Database.ts"
+import { makeDatabase } from "../../src/database/makeDatabase.ts"
 
 const of08 = StoreFeature.read | StoreFeature.timestamp
 const text = (value) => value && new TextDecoder().decode(value)

@@ -25,7 +25,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "database/collections/bulk/copyRows.copiedRowsMax": ["rows", "copy-from"],
   "database/collections/lists/changeList.pageRowsMax": ["items", "list-writes"],
   "database/collections/lists/changeList.keptBytesMax": ["total", "list-writes"],
-  "database/collections/tables/makeTable.clearedRowsMax": ["items", "list-writes"],
+  "database/collections/tables/deleteRows.clearedRowsMax": ["items", "list-writes"],
   "database/collections/tables/groupCommit.followersMax": ["items", "contended-rows"],
   "database/collections/queries/searchIndex.pageMax": ["items", "searches"],
   "database/collections/queries/countKeys.expiriesMin": ["items", "expiry"],

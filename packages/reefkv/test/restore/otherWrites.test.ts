@@ -7,7 +7,7 @@ import { makeEmbeddedClient, openStore as openByteStore } from "@reefkv/embedded
 import { Effect } from "effect"
 import { trackOwnWrites } from "../../../backup/src/endpoint/ownWrites.ts"
 import { decodeRestored } from "../../../backup/src/writer/takeover.ts"
-import { makeDatabase } from "../../../database/src/database/Database.ts"
+import { makeDatabase } from "../../../database/src/database/makeDatabase.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { scratch } from "../salvage/support.ts"
 import { useVirtualTime } from "../virtualTime.ts"

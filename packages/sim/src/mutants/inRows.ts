@@ -24,7 +24,7 @@ export const inRows: MutantsByName = {
   "clear-ends-after-a-page": {
     what: "clear returns after its first page",
     workload: "rows",
-    in: "makeTable",
+    in: "clearRows",
     from: "rest = cleared.rest",
     to: "rest = undefined"
   },

@@ -1,6 +1,6 @@
 /** Lists counters by a prefix of their keys. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
+import { checkOptions } from "@reefkv/client/internal"
 import { allCounters, join, type KeyPart, packKey, restOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"
 import { counterIn, expiriesOf } from "../../counters/storedCounter.ts"
 import { errorIn } from "../../errors/errors.ts"
@@ -111,7 +111,6 @@ export const listCounters = (access: ReadAccess, options: CounterListOptions = {
       return { rows, cursor: last && cursorOf(scope, packKey(last[0])) }
     }
   }
-  const list = checkingSurplus(methods, { keys: 0, page: 0, toArray: 0, values: 0 })
   const iterate = () => new PageItems(first(limit), (row) => row, access.calls?.awaited)
-  return Object.setPrototypeOf({ ...list, [Symbol.asyncIterator]: iterate }, listPrototype)
+  return Object.setPrototypeOf({ ...methods, [Symbol.asyncIterator]: iterate }, listPrototype)
 }

@@ -1,4 +1,4 @@
-/** The helper functions that all writing methods of a table share. makeTable.ts creates them. */
+/** The helper functions that all writing methods of a table share. tables/TableWriter.ts implements them. */
 import type { KvTransaction } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"

@@ -10,7 +10,7 @@ import { collection, type Database, queue, unchecked } from "../../../../reefkv/
 import { isOnTikv, notOnTikv } from "../../../../reefkv/test/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { directFor } from "../../../src/collections/queries/countKeys.ts"
-import { makeDatabase } from "../../../src/database/Database.ts"
+import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 import { readsMax } from "../../../src/live/Dependencies.ts"
 
 const orders = collection("orders", {

@@ -5,7 +5,7 @@ import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { makeDatabase } from "../../../src/database/Database.ts"
+import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["team"] })
 const userOf = (id: number) => ({ email: id, team: "a" })

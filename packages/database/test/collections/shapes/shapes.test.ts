@@ -3,7 +3,7 @@ import { open as openStore } from "../../../../embedded/src/clients/open.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
-import { makeDatabase } from "../../../src/database/Database.ts"
+import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 import { realClock } from "../../../src/time/Clock.ts"
 
 test("the first writes of a collection, many at once in two processes, store its shape once", async () => {

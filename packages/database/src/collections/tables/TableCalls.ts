@@ -1,0 +1,113 @@
+import type { KeyPart } from "@reefkv/format/internal"
+import { partsOf } from "../../store/storedKey.ts"
+import type { Duration } from "../../time/duration.ts"
+import { copyFrom } from "../bulk/copyFrom.ts"
+import { loadRowsOnDemand } from "../bulk/loadRowsOnDemand.ts"
+import type { LoadOptions, PutOptions } from "../contract/Table.ts"
+import type { Collection } from "../definitions/Collection.ts"
+import type { IndexFields } from "../definitions/indexEntries.ts"
+import { type KeyBounds, keyIn } from "../keys/rowKeys.ts"
+import { writesOfList } from "../lists/changeList.ts"
+import { updateRow, upsertRow } from "../writes/changeRow.ts"
+import { collectRows } from "../writes/collectRows.ts"
+import { createRow } from "../writes/createRow.ts"
+import { asYielded, createRows } from "../writes/createRows.ts"
+import { creationOf } from "../writes/creation.ts"
+import { putMany, putOne } from "../writes/putRows.ts"
+import { changing, patching } from "../writes/rewriteRow.ts"
+import { expireRow } from "../writes/rowExpiry.ts"
+import { clearRows, deleteMany, deleteOne } from "./deleteRows.ts"
+import { TableReads } from "./TableReads.ts"
+import { TableWriter } from "./TableWriter.ts"
+import type { WriteAccess } from "./WriteAccess.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+export class TableCalls<K extends Key, I, O, F extends IndexFields> extends TableReads<
+  K,
+  I,
+  O,
+  F,
+  ReturnType<typeof writesOfList>
+> {
+  readonly #writer: TableWriter
+
+  constructor(access: WriteAccess, definition: Collection<K, I, O, F>) {
+    const writer = new TableWriter(access, definition)
+    super(access, definition, (query, selection, options) =>
+      writesOfList(writer, writer.inSteps, query, selection, options)
+    )
+    this.#writer = writer
+  }
+
+  put(key: Key | KeyPart, value: unknown, options?: PutOptions): Promise<void> {
+    return putOne(this.#writer, "put", partsOf(key), value, options)
+  }
+
+  insert(key: Key | KeyPart, value: unknown, options?: PutOptions): Promise<void> {
+    return putOne(this.#writer, "insert", partsOf(key), value, options)
+  }
+
+  putMany(rows: Iterable<unknown>, options?: PutOptions): Promise<void> {
+    return putMany(this.#writer, "put", rows, options)
+  }
+
+  insertMany(rows: Iterable<unknown>, options?: PutOptions): Promise<void> {
+    return putMany(this.#writer, "insert", rows, options)
+  }
+
+  create(value: unknown, options?: PutOptions): Promise<O> {
+    return createRow(this.#writer, value, options) as Promise<O>
+  }
+
+  async createMany(values: Iterable<unknown>, options?: PutOptions): Promise<Array<O>> {
+    const writer = this.#writer
+    const creation = creationOf("createMany", writer, options)
+    const copy = Array.isArray(values) ? undefined : asYielded
+    const all = collectRows(writer.definition.name, "createMany", values, "values", copy)
+    return createRows(creation, all) as Promise<Array<O>>
+  }
+
+  async update(key: Key | KeyPart, change: (value: O) => unknown): Promise<O | undefined> {
+    const writer = this.#writer
+    return updateRow(writer, partsOf(key), changing(writer.definition, "update", change)) as Promise<O | undefined>
+  }
+
+  async patch(key: Key | KeyPart, fields: unknown): Promise<O | undefined> {
+    const writer = this.#writer
+    return updateRow(writer, partsOf(key), patching(writer.definition, fields)) as Promise<O | undefined>
+  }
+
+  upsert(key: Key | KeyPart, change: (value: O | undefined) => unknown, options?: PutOptions): Promise<O> {
+    return upsertRow(this.#writer, partsOf(key), change, options) as Promise<O>
+  }
+
+  expire(key: Key | KeyPart, ttl: Duration | null): Promise<boolean> {
+    return expireRow(this.#writer, partsOf(key), ttl)
+  }
+
+  async delete(...args: ReadonlyArray<unknown>): Promise<boolean> {
+    return deleteOne(this.#writer, keyIn(args))
+  }
+
+  async deleteMany(keys: Iterable<Key | KeyPart>): Promise<number> {
+    return deleteMany(this.#writer, keys)
+  }
+
+  async clear(range?: KeyBounds): Promise<number> {
+    return clearRows(this.#writer, range)
+  }
+
+  load(rows: unknown, options?: LoadOptions): Promise<number> {
+    return loadRowsOnDemand(this.#writer, rows, options)
+  }
+
+  copyFrom(source: unknown, options?: Parameters<typeof copyFrom>[2]): Promise<number> {
+    const { access, definition, inSteps, isOwn } = this.#writer
+    return copyFrom(
+      { definition, shapes: access.shapes, isOwn, mayBeStale: access.mayBeStale, inOrder: inSteps },
+      source,
+      options
+    )
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Runs the writes of one table. Every write takes the same steps:
+ *
+ * 1. `write` waits for the earlier writes of the same keys.
+ * 2. `attempt` waits until the collection's shape is stored, if this is the first write.
+ * 3. `transact` runs the write's body in a transaction, with the current shape.
+ *
+ * The steps avoid `await`. A suspended async function takes over 500 bytes, and a burst of writes would hold one for
+ * each waiting call.
+ */
+import type { KvTransaction } from "@reefkv/client/facade"
+import type { Claim, WritePermit } from "@reefkv/client/internal"
+import { sharedRowsOf } from "@reefkv/format/internal"
+import { metered } from "../../calls/CallMeter.ts"
+import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import { isUnchecked } from "../../schemas/parts.ts"
+import { encoded, inTime } from "../../schemas/validated.ts"
+import { checkKeyFields } from "../definitions/keyFields.ts"
+import type { InSteps } from "../lists/changeList.ts"
+import { explainIndexError } from "../rows/explainIndexError.ts"
+import type { AnyCollection } from "../shapes/shapes.ts"
+import { putRow } from "../writes/putRows.ts"
+import type { Body, RowWriter } from "../writes/RowWriter.ts"
+import { withGroupCommit } from "./groupCommit.ts"
+import type { WriteAccess } from "./WriteAccess.ts"
+
+/** The public members are arrow functions, because the functions in `writes` destructure and copy a writer. */
+export class TableWriter implements RowWriter {
+  readonly access: WriteAccess
+  readonly definition: AnyCollection
+  readonly rows: Uint8Array
+  /** True if each write has its own transaction, and false in a transaction of the program. */
+  readonly isOwn: boolean
+
+  constructor(access: WriteAccess, definition: AnyCollection) {
+    this.access = access
+    this.definition = definition
+    this.rows = sharedRowsOf(definition.name)
+    this.isOwn = access.calls === undefined
+  }
+
+  readonly write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
+    const { access, definition } = this
+    // Prepare the shape before queueing. The first writes then share one attempt to store the shape, and fail together
+    // if the cluster is down.
+    const preparing = access.shapes.beforeWrite(definition)
+    preparing?.catch(reportedLater)
+    // New serial ids claim a range of keys. Such a write leaves the queue to wait, or it would hold up all those keys.
+    if (typeof claim === "object" && "start" in claim)
+      return this.retried(() =>
+        access.inOrder(definition.name, claim, (permit) => this.attempt(permit, body, preparing))
+      )
+    return access.inOrder(definition.name, claim, (permit) => this.begin(permit, body, preparing))
+  }
+
+  readonly update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
+    const { access, definition } = this
+    if (definition.groupCommit !== true || access.writes === undefined) return this.write(packed, body)
+    const start = withGroupCommit(access.writes, definition, packed, body, (permit, all) => this.begin(permit, all))
+    return access.inOrder(definition.name, packed, start)
+  }
+
+  readonly writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
+    checking.catch(reportedLater)
+    return this.access.inOrder(this.definition.name, claim, (permit) => {
+      permit.begin()
+      return checking.then((body) => this.begin(permit, body))
+    })
+  }
+
+  /** Runs a write of several transactions at one position in the write queue. */
+  readonly inSteps: InSteps = (claim, work) =>
+    this.access.inOrder(this.definition.name, claim, (permit) =>
+      work((body, isIsolated) => this.begin(permit, body, undefined, isIsolated))
+    )
+
+  readonly putRow: RowWriter["putRow"] = (txn, shape, mode, row, ttlMs) => putRow(this, txn, shape, mode, row, ttlMs)
+
+  readonly encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
+    const { access, definition } = this
+    if (definition.keyFields !== undefined) checkKeyFields(definition.keyFields, value, details)
+    access.shapes.onValue(definition, value)
+    if (value !== undefined) return encoded(value, details, definition.limits)
+    throw new CollectionError("invalid-value", "undefined cannot be stored; use delete", details)
+  }
+
+  readonly withSchema = <A>(work: () => A): A => {
+    const { calls } = this.access
+    return calls === undefined || isUnchecked(this.definition.schema) ? work() : calls.asPart(work)
+  }
+
+  readonly wait = <A>(checking: Promise<A>, count = 1): Promise<A> => {
+    if (!this.isOwn) return checking
+    const transaction = (body: () => Promise<A>) =>
+      this.access.write((txn) => {
+        txn.allowTimeFor(count, 0)
+        return body()
+      })
+    return inTime(transaction, checking)
+  }
+
+  private begin<A>(permit: WritePermit, body: Body<A>, preparing?: Promise<unknown>, isIsolated?: boolean): Promise<A> {
+    return this.retried(() => this.attempt(permit, body, preparing, isIsolated))
+  }
+
+  /**
+   * Repeats a write that has to wait until a unique index is filled. A write in a transaction of the program does not
+   * wait by itself, because the whole transaction is retried.
+   */
+  private retried<A>(run: () => Promise<A>): Promise<A> {
+    const { unfilled } = this.access.shapes
+    return this.isOwn && unfilled && this.definition.unique.length > 0 ? unfilled.retried(run) : run()
+  }
+
+  private attempt<A>(
+    permit: WritePermit,
+    body: Body<A>,
+    preparing: Promise<unknown> | undefined = this.access.shapes.beforeWrite(this.definition),
+    isIsolated?: boolean
+  ): Promise<A> {
+    // The program's callback must never run synchronously within the call. In a transaction, `access.write` already
+    // ensures that.
+    if (preparing === undefined && !this.isOwn) return this.transact(permit, body)
+    return Promise.resolve(preparing).then(() => this.transact(permit, body, isIsolated))
+  }
+
+  private transact<A>(permit: WritePermit, body: Body<A>, isIsolated?: boolean): Promise<A> {
+    const { access, definition } = this
+    const { shapes } = access
+    const run = async (txn: KvTransaction): Promise<A> => {
+      permit.begin()
+      const found = shapes.forWriteNow(definition) ?? (await shapes.forWrite(definition))
+      const shape = (found.unfilled && shapes.unfilled?.guarded(definition, found, txn)) ?? found
+      txn.limitCommit(shape.limit)
+      try {
+        return await this.withSchema(() => body(txn, shape))
+      } catch (error) {
+        throw explainIndexError(error, definition)
+      }
+    }
+    return access.write(metered(permit, run), isIsolated)
+  }
+}
+
+/**
+ * An empty rejection handler. The write awaits the promise only when its turn in the queue comes, and until then a
+ * rejection must not count as unhandled.
+ */
+const reportedLater = (): void => {}

@@ -1,0 +1,20 @@
+/** How a table writes: in new transactions of the database, or in the open transaction of the program. */
+import type { KvTransaction } from "@reefkv/client/facade"
+import type { Space, Start, WriteQueue } from "@reefkv/client/internal"
+import type { RowClaim } from "../lists/ListWrite.ts"
+import type { ReadAccess } from "../rows/ReadAccess.ts"
+
+export interface WriteAccess extends ReadAccess {
+  /** The database's write queue. Undefined in a transaction. */
+  readonly writes?: WriteQueue
+  /**
+   * Runs `body` in the open transaction, or else in a new transaction. That has snapshot isolation, or with
+   * `isIsolated` the isolation of the program's transactions.
+   */
+  readonly write: <A>(body: (txn: KvTransaction) => Promise<A>, isIsolated?: boolean) => Promise<A>
+  /**
+   * Calls `start` after the earlier writes of the claimed keys. A write must call `inOrder` before its first `await`,
+   * so that writes keep the order of their calls.
+   */
+  readonly inOrder: <A>(space: Space, claim: RowClaim, start: Start<A>) => Promise<A>
+}

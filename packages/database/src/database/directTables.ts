@@ -1,0 +1,69 @@
+import { checkOfCaller } from "@reefkv/client/internal"
+import type { KeyPart } from "@reefkv/format"
+import { attachMeter, startingMeter } from "../calls/CallMeter.ts"
+import { directScope, wrapMethods } from "../calls/publicCalls.ts"
+import type { LiveTable } from "../collections/contract/Table.ts"
+import type { Collection } from "../collections/definitions/Collection.ts"
+import type { IndexFields } from "../collections/definitions/indexEntries.ts"
+import { orderOfRows } from "../collections/lists/ListWrite.ts"
+import { publicTable } from "../collections/tables/publicTables.ts"
+import { TableCalls } from "../collections/tables/TableCalls.ts"
+import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
+import { watchRows } from "../collections/tables/watchRows.ts"
+import type { QueueAccess } from "../queues/QueueAccess.ts"
+import { isQueue, type Queue } from "../queues/queue.ts"
+import type { Services } from "./services.ts"
+import type { TransactionHost } from "./TransactionCalls.ts"
+
+type Key = ReadonlyArray<KeyPart>
+
+/** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
+export const directAccess = (services: Services, batchShare = 1): WriteAccess => {
+  const { forListWrites, forWrites, mayBeStale, queries, reader, shapes, writes } = services
+  const inRowOrder = orderOfRows(writes)
+  return {
+    batchShare,
+    shapes,
+    reader,
+    mayBeStale,
+    write: (body, isIsolated) => (isIsolated ? forListWrites.transaction(body, {}) : forWrites.transaction(body)),
+    writes,
+    inOrder: (space, claim, start) => {
+      queries.checkOutside("a write method of db")
+      const meter = startingMeter()
+      if (meter === undefined) return inRowOrder(space, claim, start)
+      return inRowOrder(space, claim, (permit) => {
+        const own = { position: permit.position, begin: () => permit.begin() }
+        attachMeter(own, meter)
+        return start(own)
+      })
+    }
+  }
+}
+
+/** Returns the method `db.in`. It builds each table once. */
+export const directTables = (host: TransactionHost, access: WriteAccess) => {
+  const { queries, queues, slowCalls, startExpiry } = host
+  const checkCaller = checkOfCaller()
+  const tables = new WeakMap<object, object>()
+  const newTable = <K extends Key, I, O, F extends IndexFields>(
+    definition: Collection<K, I, O, F> | Queue<I, O>
+  ): object => {
+    const scope = directScope(slowCalls, definition.name)
+    if (isQueue(definition)) return wrapMethods(queues.access(definition), scope)
+    const watch: LiveTable<K, I, O, F>["watch"] = (options) => watchRows(host, definition, options)
+    return { ...publicTable(new TableCalls(access, definition), scope), ...wrapMethods({ watch }, scope) }
+  }
+  return <K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>) => {
+    checkCaller()
+    queries.checkOutside("db.in")
+    startExpiry()
+    let table = tables.get(definition)
+    if (table === undefined) {
+      table = newTable(definition)
+      tables.set(definition, table)
+    }
+    // Return a copy, so that a program which replaces a method changes only its own table.
+    return { ...table } as LiveTable<K, I, O, F> & QueueAccess<I, O>
+  }
+}

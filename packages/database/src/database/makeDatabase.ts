@@ -1,0 +1,150 @@
+/** Builds the object `db` on a store. `Database` documents its methods. */
+import { hold } from "@reefkv/client"
+import type { ByteStore, TransactionOptions } from "@reefkv/client/facade"
+import { reachabilityProbe, throughQueue } from "@reefkv/client/internal"
+import { describeKey, type KeyPart } from "@reefkv/format"
+import type { CallMeter } from "../calls/CallMeter.ts"
+import { directScope, wrapMethods } from "../calls/publicCalls.ts"
+import { TableReads } from "../collections/tables/TableReads.ts"
+import { KvError } from "../errors/errors.ts"
+import { makeLive } from "../live/makeLive.ts"
+import { type Lease, type LockOptions, withLock } from "../locks/lock.ts"
+import { callingJobSignal, inCallingJob } from "../queues/jobContext.ts"
+import { Queues } from "../queues/Queues.ts"
+import type { Transact } from "../queues/queue.ts"
+import { partsOf, storedKey } from "../store/storedKey.ts"
+import type { Backups } from "./BackupCalls.ts"
+import { counterCalls } from "./counterCalls.ts"
+import type { Database, DatabaseTransaction } from "./Database.ts"
+import type { DatabaseOptions } from "./DatabaseOptions.ts"
+import { directAccess, directTables } from "./directTables.ts"
+import { rareChanges } from "./loadChanges.ts"
+import { rawCalls } from "./rawCalls.ts"
+import { runTransaction } from "./runTransaction.ts"
+import { makeServices, type Services } from "./services.ts"
+import { makeSnapshot } from "./snapshots.ts"
+import type { TransactionHost } from "./TransactionCalls.ts"
+
+export const makeDatabase = (raw: ByteStore, options: DatabaseOptions): Database => {
+  const host = withQueues(makeServices(raw, options), options.processName)
+  const { background, clock, queries, shapes, store, stores, writes } = host
+  const tables = directAccess(host, options.batchShare)
+  const queued = throughQueue(stores.raw, writes)
+  const live = makeLive({ store, shapes, clock, context: queries }, background.signal)
+  let closing: Promise<void> | undefined
+  const close = (): Promise<void> => (closing ??= hold(closeDatabase(host, options.isEmbedded)))
+  const database: Database = {
+    in: directTables(host, tables),
+    transaction: (body, options) => programTransaction(host, body, options),
+    snapshot: (options) => makeSnapshot(host, queued.snapshot(options)),
+    live: (query, options) => live(query, options),
+    lock: (key, options, body) => lock(host, key, options, body),
+    deleteExpired: (collection, options) => {
+      queries.checkOutside("db.deleteExpired")
+      return writes.track("writes", async () =>
+        (await rareChanges()).deleteExpiredRows(host.forWrites, shapes, collection, options)
+      )
+    },
+    ...counterCalls(host),
+    ...host.schemaChanges,
+    ...backupCalls(options, background.signal),
+    raw: rawCalls(host, tables, raw, queued, options.timeoutMs),
+    close,
+    [Symbol.asyncDispose]: close
+  }
+  return wrapMethods(database, directScope(host.slowCalls, "db"))
+}
+
+/** Adds the queues. They run their own transactions, and a transaction can send to a queue. */
+const withQueues = (services: Services, processName: string | undefined): TransactionHost => {
+  const { background, forDecisions, forWrites, mayBeStale, onEvent, shapes, store, writes } = services
+  const transactionIn =
+    (given: ByteStore): Transact =>
+    (body, options) =>
+      runTransaction(host, given, body, options)
+  const queues: Queues = new Queues(
+    {
+      store,
+      shapes,
+      background,
+      mayBeStale,
+      onEvent,
+      processName,
+      transaction: transactionIn(store),
+      write: transactionIn(forWrites),
+      writeIfChanged: transactionIn(forDecisions),
+      snapshot: (options) => {
+        const view = store.snapshot(options)
+        return { in: (rows) => new TableReads({ shapes, reader: () => view }, rows), timestamp: view.timestamp }
+      }
+    },
+    writes,
+    rareChanges
+  )
+  const host: TransactionHost = { ...services, queues }
+  return host
+}
+
+/** `options` defaults to an empty object, because a transaction without options counts as one of this package. */
+const programTransaction = <A>(
+  host: TransactionHost,
+  body: (tx: DatabaseTransaction) => A | Promise<A>,
+  options: TransactionOptions = {}
+): Promise<A> => {
+  const signal = options?.signal === undefined ? callingJobSignal() : undefined
+  const all = signal === undefined ? options : { ...options, signal }
+  const inJob = inCallingJob(body)
+  const run = (meter?: CallMeter) =>
+    host.writes.track("transactions", () => runTransaction(host, host.forApplication, inJob, all, meter))
+  return host.slowCalls?.timeTransaction(run) ?? run()
+}
+
+const lock = async <A>(
+  { background, forDecisions, queries }: Services,
+  key: ReadonlyArray<KeyPart> | KeyPart,
+  options: LockOptions,
+  body: (lease: Lease) => A | Promise<A>
+): Promise<A> => {
+  queries.checkOutside("db.lock")
+  const packed = storedKey(key, "lock")
+  const locking = withLock(forDecisions, packed, describeKey(partsOf(key)), options, background, body)
+  // Register the lock as background work, so that `close` waits briefly for its release. Otherwise the next process
+  // would have to wait until the lease has ended.
+  background.run(async () => {
+    await Promise.allSettled([locking])
+  })
+  return hold(locking)
+}
+
+const closeDatabase = async ({ background, queues, store, unfilled, writes }: TransactionHost, isEmbedded = false) => {
+  // Stop the consumers before refusing writes, because running jobs may still write. Without consumers nothing is
+  // awaited, so the very next call is already refused.
+  const stopping = queues.close()
+  if (stopping !== undefined) await stopping
+  await unfilled.close(writes.close(isEmbedded ? undefined : reachabilityProbe(store)))
+  await background.close()
+  await store.close()
+}
+
+const backupCalls = (
+  { backups = notInSimulation, backupStatus = async () => undefined, flushBackup = noBackup }: DatabaseOptions,
+  closing: AbortSignal
+): Pick<Database, "backup" | "backupStatus" | "flushBackup" | "restore"> => ({
+  backup: async (folder, options) => (await hold(backups(closing))).backup(folder, options),
+  restore: async (folder, options) => (await hold(backups(closing))).restore(folder, options),
+  backupStatus: () => hold(backupStatus()),
+  flushBackup: async () => {
+    closing.throwIfAborted()
+    return hold(flushBackup())
+  }
+})
+
+const noBackup = (): Promise<void> =>
+  Promise.reject(
+    new KvError({ reason: "refused", message: "flushBackup: the database was opened without the option backup" })
+  )
+
+const notInSimulation = (): Promise<Backups> => {
+  const message = "a simulated database cannot be backed up or restored"
+  return Promise.reject(new KvError({ reason: "refused", message }))
+}

@@ -1,0 +1,38 @@
+import type { ByteStore } from "@reefkv/client/facade"
+import { defaultTimeoutMs } from "@reefkv/client/internal"
+import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
+import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
+import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
+import type { Database } from "./Database.ts"
+import { embeddedOf } from "./embeddedOf.ts"
+import { hostOf } from "./hostOf.ts"
+import { runTransaction } from "./runTransaction.ts"
+import type { TransactionHost } from "./TransactionCalls.ts"
+
+/** `queued` is the store `raw` behind the database's write queue. */
+export const rawCalls = (
+  host: TransactionHost,
+  tables: WriteAccess,
+  raw: ByteStore,
+  queued: ByteStore,
+  timeoutMs = defaultTimeoutMs
+): ByteStore => {
+  const { background, forApplication, onEvent, queries, shapes, slowCalls, store, stores } = host
+  const scopeOf = (prefix: string): CallScope => ({ ...directScope(slowCalls, "raw", prefix), isRaw: true })
+  const snapshot: ByteStore["snapshot"] =
+    slowCalls === undefined ? queued.snapshot : (...args) => wrapMethods(queued.snapshot(...args), scopeOf("snapshot."))
+  const run: CompoundWrite<Database["transaction"]> = (collection, claim, write) =>
+    tables.inOrder(collection, claim, (permit) => {
+      permit.begin()
+      // Bring a standby up to date first, because the write may read outside its transactions to list the rows that it
+      // deletes.
+      return stores.whenCurrent(store, () =>
+        write((body, options) => runTransaction(host, forApplication, body, options))
+      )
+    })
+  const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }
+  hostOf.set(calls, { store: raw, shapes, background, queries, onEvent, timeoutMs })
+  const embedded = embeddedOf.get(raw)
+  if (embedded !== undefined) embeddedOf.set(calls, embedded)
+  return calls
+}

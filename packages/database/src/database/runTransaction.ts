@@ -1,0 +1,58 @@
+import type { ByteStore, KvTransaction, TransactionOptions } from "@reefkv/client/facade"
+import { awaitedCallsOf } from "@reefkv/client/internal"
+import type { CallMeter } from "../calls/CallMeter.ts"
+import { transactionAccess } from "../collections/tables/transactionAccess.ts"
+import { KvError } from "../errors/errors.ts"
+import type { DatabaseTransaction } from "./Database.ts"
+import { makeTransaction, type TransactionHost } from "./TransactionCalls.ts"
+import { TransactionPlans } from "./TransactionPlans.ts"
+
+export const runTransaction = async <A>(
+  host: TransactionHost,
+  given: ByteStore,
+  body: (tx: DatabaseTransaction) => A | Promise<A>,
+  options?: TransactionOptions,
+  meter?: CallMeter
+): Promise<A> => {
+  const { clock, forApplication, queries, shapes, stores, unfilled, writes } = host
+  if (typeof body !== "function") {
+    const message = `transaction needs a function, got ${typeof body}`
+    throw new KvError({ reason: "invalid-argument", message })
+  }
+  queries.checkOutside("a transaction")
+  let runs = 0
+  let last: KvTransaction | undefined
+  const plans = new TransactionPlans()
+  const run = async (txn: KvTransaction): Promise<A> => {
+    plans.onRun(txn)
+    last = txn
+    runs += 1
+    if (meter !== undefined) meter.attempts = runs
+    const awaited = given === forApplication ? awaitedCallsOf(txn) : undefined
+    const access = transactionAccess(shapes, txn, stores.intendWriteIn(txn), meter, plans, awaited)
+    const result = await body(makeTransaction(host, txn, access))
+    const checking = awaited?.check()
+    if (checking !== undefined) await checking
+    // The steps of a queue call can outlast the call's failure, and this package need not await its own writes.
+    const settling = access.calls.settled()
+    if (settling !== undefined) await settling
+    // The function may have caught the error of a write that must wait for an index.
+    const refusal = unfilled.refusalIn(txn)
+    if (refusal !== undefined) throw refusal
+    if (writes.snapshots !== undefined) await writes.snapshots
+    if (given === forApplication) writes.checkNotGivenUp()
+    return result
+  }
+  for (let left = options, firstMs: number | undefined; ;) {
+    try {
+      return await given.transaction(run, left)
+    } catch (error) {
+      const refusal = last && unfilled.refusalIn(last)
+      if (refusal === undefined || runs === options?.attempts) throw plans.explained(error)
+      last = undefined
+      if (options?.attempts !== undefined) left = { ...options, attempts: options.attempts - runs }
+      firstMs ??= clock.nowMs()
+      await unfilled.wait(refusal, firstMs, options?.timeoutMs)
+    }
+  }
+}

@@ -1,0 +1,83 @@
+import type { ByteStore } from "@reefkv/client/facade"
+import { WriteQueue } from "@reefkv/client/internal"
+import { SlowCalls } from "../calls/SlowCalls.ts"
+import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
+import { UnfilledUnique } from "../collections/rows/UnfilledUnique.ts"
+import { Indexer } from "../collections/schemaChanges/Indexer.ts"
+import { RewrittenRows } from "../collections/schemaChanges/RewrittenRows.ts"
+import { Shapes } from "../collections/shapes/shapes.ts"
+import { guarded } from "../events/events.ts"
+import { QueryContext } from "../live/QueryContext.ts"
+import type { ReadSource } from "../store/ReadSource.ts"
+import { realClock } from "../time/Clock.ts"
+import type { DatabaseOptions } from "./DatabaseOptions.ts"
+import { withNamedKeys } from "./namedKeys.ts"
+import { makeSchemaChanges } from "./SchemaChanges.ts"
+import { withSnapshotIsolation } from "./snapshotIsolation.ts"
+import { withStandby } from "./standby.ts"
+
+export type Services = ReturnType<typeof makeServices>
+
+export const makeServices = (raw: ByteStore, options: DatabaseOptions) => {
+  const {
+    clock = realClock,
+    isEmbedded = false,
+    leaseMs,
+    newestNow = () => undefined,
+    peekTime,
+    slowMs,
+    timeoutMs
+  } = options
+  const onEvent = guarded(options.onEvent)
+  const stores = withStandby(raw, options, clock)
+  const { background, mayBeStale } = stores
+  const forApplication = withNamedKeys(stores.store)
+  const store = withSnapshotIsolation(forApplication)
+  const forDecisions = withSnapshotIsolation(withNamedKeys(stores.forDecisions))
+  const forListWrites = withNamedKeys(stores.forWrites)
+  const forWrites = withSnapshotIsolation(forListWrites)
+  const unfilled = new UnfilledUnique(clock, leaseMs, (definition) => indexer.fillUnique(definition), timeoutMs)
+  const shapes = new Shapes(store, clock, leaseMs, (one) => indexer.fillInBackground(one), onEvent, unfilled)
+  const rewritten = new RewrittenRows(store)
+  const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }
+  const indexer: Indexer = new Indexer(work, background, onEvent)
+  const queries = new QueryContext()
+  const newSnapshot = queries.outside("a read method of db", () => store.snapshot())
+  const reader: ReadSource = Object.assign(newSnapshot, {
+    newestNow: queries.outside("a read method of db", newestNow)
+  })
+  return {
+    stores,
+    store,
+    forApplication,
+    forDecisions,
+    forListWrites,
+    forWrites,
+    mayBeStale,
+    background,
+    clock,
+    onEvent,
+    /** Reads the newest data, outside any transaction. */
+    reader,
+    /** Orders the writes of the same keys, and lets `close` wait for accepted writes. */
+    writes: new WriteQueue(clock, timeoutMs),
+    shapes,
+    unfilled,
+    /** Refuses the calls that the function of a live query must not make. */
+    queries,
+    schemaChanges: makeSchemaChanges(work, indexer, rewritten),
+    slowCalls: slowMs === undefined ? undefined : new SlowCalls(slowMs, clock, onEvent),
+    /** Starts the deletion of expired keys in the background, unless it runs already. */
+    startExpiry: once(() =>
+      background.run(() => deleteAtIntervals(store, shapes, background, onEvent, isEmbedded, peekTime))
+    )
+  }
+}
+
+const once = (start: () => void): (() => void) => {
+  let isStarted = false
+  return () => {
+    if (!isStarted) start()
+    isStarted = true
+  }
+}
