@@ -80,7 +80,7 @@ export const databaseForEachTest = ({ afterEach, beforeEach }: TestHooks, option
  */
 export const advanceClock = (db: Database, duration: Duration): void => {
   const ms = millisOf("advanceClock: the duration", duration, 0)
-  const embedded = embeddedOf.get(db?.raw)
+  const embedded = embeddedOf(db)
   if (embedded?.advanceClock(ms) === true) return
   const why =
     embedded === undefined

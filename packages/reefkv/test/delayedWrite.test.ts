@@ -1,7 +1,6 @@
 /** A delayed write keeps its timestamps, and a `get` of an embedded database takes none. */
 import { expect, test } from "bun:test"
 import { makeKv } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { collection, unchecked } from "../src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { openStore } from "./writerWorld.ts"
@@ -15,7 +14,7 @@ test("a watch reports a write that began before it, if a later get has not seen 
     .in(collection("notes", { key: [String], value: unchecked() }))
   await notes.put(["a"], "old")
   expect(await notes.get(["a"])).toBe("old")
-  const admitWrites = gateOf(store.embedded).gate.guard()
+  const admitWrites = store.embedded.gate.guard()
   const delayed = notes.put(["a"], "delayed")
   await world.clock.pause(1)
   const watch = notes.watch()

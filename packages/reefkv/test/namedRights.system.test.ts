@@ -5,8 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connectEndpoint } from "@reefkv/backup/internal"
-import { connect as connectStore } from "@reefkv/client"
-import { guardRestores, withSecurity } from "@reefkv/client/internal"
+import { connectStore, guardRestores, withSecurity } from "@reefkv/client/internal"
 import {
   countersDueBetween,
   decodeRow,

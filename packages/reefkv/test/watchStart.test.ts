@@ -1,7 +1,6 @@
 /** A watch reports every commit that a read, started after `watch()` was called, does not see. */
 import { describe, expect, test } from "bun:test"
 import { makeKv } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { KvError } from "@reefkv/network-client/internal"
 import { Effect, Fiber, Stream } from "effect"
 import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
@@ -125,7 +124,7 @@ test("an embedded write that was delayed commits above a timestamp at which noth
   const store = await world.run(openStore())
   const kv = makeKv(store, async () => {})
   await kv.transaction((tx) => tx.put(key, "old"))
-  const admitWrites = gateOf(store.embedded).gate.guard()
+  const admitWrites = store.embedded.gate.guard()
   const delayed = kv.transaction((tx) => tx.put(key, "delayed"))
   await world.clock.pause(1)
   const since = await kv.snapshot().timestamp()
@@ -141,7 +140,7 @@ test("a watch resumes between embedded transactions that were delayed together",
   const kv = makeKv(store, async () => {})
   const names = ["a", "b", "c"]
   let since = await kv.snapshot().timestamp()
-  const admitWrites = gateOf(store.embedded).gate.guard()
+  const admitWrites = store.embedded.gate.guard()
   const delayed = Promise.all(names.map((name) => kv.transaction((tx) => tx.put(name, name))))
   await world.clock.pause(1)
   admitWrites()

@@ -15,7 +15,7 @@ const oneCopyAdvice =
 
 export const findHost = (db: Database): Host => {
   refuseSimulation()
-  const host = hostOf.get(db?.raw)
+  const host = hostOf(db)
   if (host !== undefined) return host
   const problem = "the first argument must be a database, from an awaited open or connect of the same copy of reefkv"
   throw errorIn("openSql", typeof db?.transaction === "function" ? `${problem}. ${oneCopyAdvice}` : problem)

@@ -63,7 +63,7 @@ test.each(["new", "built"])("ready fails with the first unanswered read while a 
   const failure = failureOf(sql.ready())
   await nextWait()
   const get = () => Promise.reject(errorIn("get", "no answer", "unavailable"))
-  spyOn(hostOf.get(db.raw).store, "snapshot").mockReturnValueOnce({ get })
+  spyOn(hostOf(db).store, "snapshot").mockReturnValueOnce({ get })
   advanceClock(db, "1s")
   expect(await failure).toBe("unavailable: get: no answer")
 })
@@ -78,7 +78,7 @@ test.each([
   const { db } = await start()
   await db.in(items).putMany(many(3))
   const sql = openSql(db, [items])
-  const check = spyOn(hostOf.get(db.raw).shapes, "check")
+  const check = spyOn(hostOf(db).shapes, "check")
   for (let i = 0; i < failures; i++)
     check.mockImplementationOnce(() => Promise.reject(errorIn("get", "failed", reason)))
   expect(await failureOf(call === "ready" ? sql.ready() : sql`select * from items`)).toBe(outcome)
@@ -91,7 +91,7 @@ const passSeconds = async (db, call: Promise<string>, onSecond = (_second: numbe
   void call.then((ended) => {
     outcome = ended
   })
-  const { clock } = hostOf.get(db.raw).background
+  const { clock } = hostOf(db).background
   const startMs = clock.nowMs()
   for (let second = 0; outcome === undefined && second < 100; second++) {
     onSecond(second)
@@ -146,7 +146,7 @@ test("ready with retryForMs waits a second between builds that fail at once", as
   const { mock } = spyOn(Mirror.prototype, "checkDefinition").mockImplementation(unanswered)
   const sql = openSql(db, [items])
   const ready = failureOf(sql.ready({ retryForMs: 600_000 }))
-  const { clock } = hostOf.get(db.raw).background
+  const { clock } = hostOf(db).background
   const startMs = clock.nowMs()
   while (mock.calls.length < 3) {
     await new Promise(setImmediate)

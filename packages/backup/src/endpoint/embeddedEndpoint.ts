@@ -3,7 +3,7 @@
  * version V2 does.
  */
 import type { Clients } from "@reefkv/client"
-import { type EmbeddedStore, gateOf } from "@reefkv/embedded/internal"
+import type { EmbeddedStore } from "@reefkv/embedded/internal"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -30,7 +30,7 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, e
     { hasFamilies: parts.length > 1 }
   )
   const time = { timestamp: data.timestamp, schedulers: parts.map((part) => part.pd), isShared: Effect.succeed(false) }
-  const mayHaveGuests = Effect.suspend(() => gateOf(embedded).mayHaveGuests)
+  const mayHaveGuests = Effect.suspend(() => embedded.mayHaveGuests)
   const endpoint: BackupEndpoint = {
     noun: "database",
     data,

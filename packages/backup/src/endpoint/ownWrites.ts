@@ -5,7 +5,6 @@
  */
 import type { TxnClientService } from "@reefkv/client"
 import type { EmbeddedStore } from "@reefkv/embedded/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 
@@ -13,11 +12,11 @@ export const trackOwnWrites = (
   txn: TxnClientService,
   embedded: EmbeddedStore
 ): { readonly txn: TxnClientService } & Pick<BackupEndpoint, "isOnlyWriter"> => {
-  const isOnlyWriter = (): boolean => gateOf(embedded).gate.mayHaveOtherWrites === false
+  const isOnlyWriter = (): boolean => embedded.gate.mayHaveOtherWrites === false
   const transaction: TxnClientService["transaction"] = (body, options) =>
     Effect.suspend(() => {
       if (!isOnlyWriter()) return txn.transaction(body, options)
-      const { gate } = gateOf(embedded)
+      const { gate } = embedded
       let registeredTs = 0n
       const register = (startTs: bigint): void => {
         // Replace the previous registration, because a retry after a conflict runs the body with a new timestamp.

@@ -1,7 +1,6 @@
 /** The steps that the option `durable` adds to `open`. */
 import { type Archive, checkConditions } from "@reefkv/archive/internal"
 import type { EmbeddedStore } from "@reefkv/embedded/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
@@ -56,7 +55,7 @@ export const checkDurableOwner = Effect.fnUntraced(function* (embedded: Embedded
  * problem, which the store's calls then report.
  */
 export const awaitDurable = Effect.fnUntraced(function* (embedded: EmbeddedStore, backup: DirectoryBackup) {
-  const { barrier } = gateOf(embedded).gate
+  const { barrier } = embedded.gate
   while (embedded.isOwner?.() === true && barrier?.isConfirmed === false) {
     if ((yield* backup.settledReport).problem !== undefined) return
     yield* Effect.sleep(checkEveryMs)

@@ -23,6 +23,7 @@ import type {
   WriteOptions
 } from "@reefkv/network-client/internal/types"
 import type { SignalOptions } from "./endedBy.ts"
+import type { KvDirectReads } from "./KvDirectReads.ts"
 
 /**
  * The entries of a key range. Reading starts when you iterate, and each iteration starts from the beginning. Leaving
@@ -74,6 +75,12 @@ export interface KvSnapshot {
    * need this call.
    */
   hold?(): { release(): void }
+  /**
+   * Reads of the same data that are faster than `getMany` and `scan`. A copy that overrides one of those must also
+   * override these. A transaction has none, but its views do.
+   * @internal
+   */
+  readonly direct?: KvDirectReads | undefined
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Builds the promise-based `ByteStore` on top of the Effect clients. */
+/** Builds the promise-based `Store` on top of the Effect clients. */
 
 import {
   type Clients,
@@ -14,18 +14,22 @@ import { Clock, Effect, Exit, Scope } from "effect"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, wrongOptions } from "./checkOptions.ts"
 import { backgroundClock, hold, keepProcess, run } from "./idle.ts"
-import { runTransaction, snapshotOf } from "./KvTransaction.ts"
-import { checkOfCaller } from "./localProcess.ts"
+import { checkOfCaller, localProcess } from "./localProcess.ts"
 import { optionNames as names } from "./optionNames.ts"
+import { PromisedTransaction } from "./PromisedTransaction.ts"
 import { scanOf } from "./Scan.ts"
+import type { Store } from "./Store.ts"
+import { snapshotOf } from "./snapshotOf.ts"
 import { watchOf } from "./Watch.ts"
 
-/** A byte store with its clients, for programs that use Effect. */
-export interface Kv extends ByteStore {
-  /** The underlying clients `client` and `txnClient` are closed together with this store. */
+/** The Effect clients under a store. They are closed together with it. */
+export interface StoreClients {
   readonly client: RawClientService
   readonly txnClient: TxnClientService
 }
+
+/** A byte store with its clients, for programs that use Effect. */
+export interface Kv extends ByteStore, StoreClients {}
 
 /**
  * Opens clients in a scope that lasts until `close`. Their background work does not keep the process alive, except for
@@ -44,8 +48,8 @@ export const openClients = async <A>(opening: Effect.Effect<A, KvError, Scope.Sc
   }
 }
 
-/** Wraps the clients in a `Kv`. The callback `close` is called at most once. */
-export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
+/** Wraps the clients in a `Store`. The callback `close` is called at most once. */
+export const makeKv = (clients: Clients, close: () => Promise<void>): Store & StoreClients => {
   const { raw: client, txn: txnClient } = clients
   const isEmbedded = "embedded" in clients
   const checkCaller = checkOfCaller()
@@ -65,9 +69,18 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Kv => {
   return {
     client,
     txnClient,
-    transaction: (body, options) =>
-      refused("transaction", options === ownTransaction ? undefined : options, names.transaction) ??
-      hold(runTransaction(txnClient, body, options, isEmbedded)),
+    transaction: (body, options) => {
+      const isOwn = options === ownTransaction
+      const refusal = refused("transaction", isOwn ? undefined : options, names.transaction)
+      if (refusal !== undefined) return refusal
+      if (typeof body !== "function") {
+        return Promise.reject(invalidArgument(`transaction needs a function, got ${typeof body}`))
+      }
+      const start = () => txnClient.transactionAsync((txn) => body(new PromisedTransaction(txn)), options)
+      // A call with its own `timeoutMs` skips the admission queue. It may be the renewal of a lease, which must not wait
+      // behind a burst of transactions.
+      return hold(options?.timeoutMs === undefined ? localProcess.paced(start, isEmbedded && isOwn) : start())
+    },
     collectGarbage: async (options) => {
       checkOptions("collectGarbage", options, names.garbage)
       return run(txnClient.collectGarbage(options))

@@ -1,33 +1,19 @@
 /** Watches as async iterables. */
 
 import {
+  hasOwnSince,
   ofThisMoment,
-  openWatchOf,
   sinceOf,
   type TxnClientService,
-  withOwnSince,
   withoutYield
 } from "@reefkv/network-client/internal"
-import type { Change, SnapshotOptions, WatchOptions } from "@reefkv/network-client/internal/types"
+import type { SnapshotOptions, WatchOptions } from "@reefkv/network-client/internal/types"
 import { Effect, Stream } from "effect"
-import type { Watch } from "./ByteStore.ts"
 import { checkSignal, endedBy, type SignalOptions } from "./endedBy.ts"
 import { run } from "./idle.ts"
 import { iterateChanges } from "./iterateChanges.ts"
 import { localProcess } from "./localProcess.ts"
-import { iterate } from "./Scan.ts"
-
-const backgroundPages = Symbol("backgroundPages")
-interface OwnWatch extends Watch {
-  readonly [backgroundPages]: AsyncIterable<ReadonlyArray<Change>>
-}
-
-/**
- * Returns the changes of a watch from `ByteStore.watch`, in pages of whole commits. Unlike a loop over the watch
- * itself, a loop over these pages does not keep the process alive.
- */
-export const pagesInBackground = (watch: Watch): AsyncIterable<ReadonlyArray<Change>> =>
-  (watch as OwnWatch)[backgroundPages]
+import type { StoreWatch } from "./Store.ts"
 
 const untilAborted = (signal: AbortSignal): Effect.Effect<undefined> =>
   Effect.callback((resume) => {
@@ -51,7 +37,10 @@ const startTimestamp = (client: TxnClientService, signal: AbortSignal | undefine
   )
 }
 
-export const watchOf = (client: TxnClientService, { signal, ...options }: WatchOptions & SignalOptions = {}): Watch => {
+export const watchOf = (
+  client: TxnClientService,
+  { signal, ...options }: WatchOptions & SignalOptions = {}
+): StoreWatch => {
   checkSignal("watch", signal)
   const ready = run(
     Effect.suspend(() => {
@@ -62,19 +51,17 @@ export const watchOf = (client: TxnClientService, { signal, ...options }: WatchO
   // Mark a rejection of `ready` as handled. The first `next()` rejects with the same error, so a program need not await
   // both.
   ready.catch(() => {})
-  const started = Effect.promise(async () => {
-    const all = { ...options, since: await ready }
-    if (sinceOf(options) === undefined) withOwnSince.add(all)
-    return all
-  })
+  const started = Effect.promise(async () => ({
+    ...options,
+    since: await ready,
+    [hasOwnSince]: sinceOf(options) === undefined
+  }))
   const changes = Stream.unwrap(Effect.map(started, (all) => client.watch(all)))
-  const open = openWatchOf(client)
-  const single = () => (open === undefined ? iterate(changes) : iterateChanges(Effect.flatMap(started, open)))
+  const single = () => iterateChanges(Effect.flatMap(started, client.openWatch))
   const pages = () => Stream.toAsyncIterableWith(Stream.chunks(changes), localProcess.context)[Symbol.asyncIterator]()
-  const watch: OwnWatch = {
+  return {
     ready,
     [Symbol.asyncIterator]: () => endedBy(signal, single),
-    [backgroundPages]: { [Symbol.asyncIterator]: () => endedBy(signal, pages) }
+    pagesInBackground: { [Symbol.asyncIterator]: () => endedBy(signal, pages) }
   }
-  return watch
 }

@@ -7,9 +7,10 @@ import { invalidArgument, type KvError, OnFailure } from "@reefkv/network-client
 import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
 import { Effect } from "effect"
 import { checkOptions } from "./checkOptions.ts"
-import { type Kv, makeKv, openClients } from "./Kv.ts"
+import { type Kv, makeKv, openClients, type StoreClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
 import { withOrderedWrites } from "./orderedWrites.ts"
+import type { Store } from "./Store.ts"
 
 export type ConnectOptions = Omit<NetworkClientOptions, "endpoints">
 
@@ -26,7 +27,7 @@ export const connectStore = async (
   endpoints: string | ReadonlyArray<string>,
   options: ConnectOptions,
   onFailure?: (work: string, error: KvError) => void
-): Promise<Kv> => {
+): Promise<Store & StoreClients> => {
   checkOptions("connect", options, optionNames.connect)
   if (options.tracing) checkOptions("connect: tracing", options.tracing, ["ratio", "url"])
   if (![undefined, "V1", "V2"].includes(options.apiVersion)) {

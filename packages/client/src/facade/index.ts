@@ -5,6 +5,7 @@ export type {
   Entry,
   FoundNow,
   Isolation,
+  Presumption,
   RangeChecksum,
   SnapshotOptions,
   Swapped,
@@ -12,3 +13,4 @@ export type {
 } from "@reefkv/network-client/internal/types"
 export type { ByteStore, CommitLimit, KvSnapshot, KvTransaction, Scan, Watch } from "./ByteStore.ts"
 export type { SignalOptions } from "./endedBy.ts"
+export type { Store, StoreTransaction } from "./Store.ts"

@@ -11,12 +11,14 @@ import {
   toValue
 } from "@reefkv/network-client/internal"
 import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
-import type { ByteStore, KvTransaction } from "./ByteStore.ts"
+import { AwaitedCalls } from "./AwaitedCalls.ts"
+import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { hold } from "./idle.ts"
-import { countCalls } from "./KvTransaction.ts"
 import { optionNames as names } from "./optionNames.ts"
+import { RawTransaction } from "./RawTransaction.ts"
 import { reachabilityProbe } from "./reachabilityProbe.ts"
+import type { Store, StoreTransaction } from "./Store.ts"
 import { checkingSurplus, checkSurplus } from "./surplusArguments.ts"
 import { type QueueClock, WriteQueue } from "./WriteQueue.ts"
 
@@ -127,16 +129,18 @@ const argumentCounts = {
   watch: 1
 }
 
+type ForProgram<Given extends Store> = Omit<Given, keyof Store> & ByteStore
+
 /**
- * Wraps a store in the write queue, for use by a program. The wrapper's `close` lets the accepted writes and
- * transactions finish.
+ * Returns a store as a program sees it: behind the write queue, and without the internal operations of transactions and
+ * watches. Its `close` lets the accepted writes and transactions finish.
  */
-export const throughQueue = <Store extends ByteStore>(store: Store, queue: WriteQueue): Store => {
+export const throughQueue = <Given extends Store>(store: Given, queue: WriteQueue): ForProgram<Given> => {
   const transaction: ByteStore["transaction"] = (body, options) => {
     if (typeof body !== "function") return store.transaction(body, options)
-    const untilClosed = async (txn: KvTransaction) => {
-      const awaited = countCalls(txn)
-      const result = await body(txn)
+    const untilClosed = async (txn: StoreTransaction) => {
+      const awaited = new AwaitedCalls(txn)
+      const result = await body(new RawTransaction(txn, awaited))
       const checking = awaited.check()
       if (checking !== undefined) await checking
       if (queue.snapshots !== undefined) await queue.snapshots
@@ -151,6 +155,10 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
     if (marked.timestamp === undefined) queue.onSnapshot(view.timestamp())
     return view
   }
+  const watch: ByteStore["watch"] = (options) => {
+    const { pagesInBackground, ...forProgram } = store.watch(options)
+    return forProgram
+  }
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= hold(queue.close(reachabilityProbe(store)).then(() => store.close())))
   const queued = {
@@ -158,6 +166,7 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
     ...orderedWrites(store, queue),
     snapshot,
     transaction,
+    watch,
     close,
     [Symbol.asyncDispose]: close
   }
@@ -168,5 +177,7 @@ export const throughQueue = <Store extends ByteStore>(store: Store, queue: Write
 /**
  * Wraps a store in a new write queue. Used for a client without a database, which would otherwise provide the queue.
  */
-export const withOrderedWrites = <Store extends ByteStore>(store: Store, timeoutMs: number | undefined): Store =>
-  throughQueue(store, new WriteQueue(clientClock, timeoutMs))
+export const withOrderedWrites = <Given extends Store>(
+  store: Given,
+  timeoutMs: number | undefined
+): ForProgram<Given> => throughQueue(store, new WriteQueue(clientClock, timeoutMs))

@@ -3,7 +3,6 @@ import { expect, test } from "bun:test"
 import { composeTimestamp, EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type ConnectOptions, connect, toText } from "../../src/index.ts"
-import { directReadsOf } from "../../src/internal/index.ts"
 import type { TikvVersion } from "./Behaviour.ts"
 import { firstRelease } from "./firstRelease.ts"
 import { startTikv } from "./startTikv.ts"
@@ -52,7 +51,7 @@ test("TiKV gets a scan of keys instead of a count", async () => {
     await t.direct.transaction((tx) => {
       for (const key of ["a", "b", "c"]) tx.put(key, key)
     })
-    const direct = directReadsOf(t.kv.snapshot())
+    const direct = t.kv.snapshot().direct
     expect((await direct.count({ start: EMPTY, end: EMPTY }, 10, false)).count).toBe(3)
     expect((await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).mayBeFiltered).toBe(false)
     expect(t.sent(/^KvScan$/)).toMatchObject([

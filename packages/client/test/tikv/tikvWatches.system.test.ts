@@ -3,7 +3,6 @@ import { expect, test } from "bun:test"
 import { compareBytes, decodeMemcomparable, encodeMemcomparable, keyspacePrefix } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Change, connect, toBytes, toText } from "../../src/index.ts"
-import { openCommitFeedOf } from "../../src/internal/index.ts"
 import { watchSuite } from "../watchSuite.ts"
 import { startTikv, type TikvOptions } from "./startTikv.ts"
 
@@ -54,7 +53,7 @@ test("the commit feed of a backup has the keys that begin with r", async () => {
   await using t = await start()
   const follow = Effect.gen(function* () {
     const { txnClient } = t.kv
-    const feed = yield* openCommitFeedOf(txnClient)(yield* txnClient.snapshot().timestamp, () => {})
+    const feed = yield* txnClient.openCommitFeed(yield* txnClient.snapshot().timestamp, () => {})
     yield* Effect.promise(() => t.untilLive(3).then(() => t.put("a r z", "\u0000")))
     const ts = yield* txnClient.snapshot().timestamp
     feed.demand(ts)

@@ -3,7 +3,7 @@
  * and a salvage can lose either shape or bring back an older version. The child's shape has the whole reference, so the
  * parent's list of children is rebuilt from it. References that cannot be rebuilt are reported.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { findOrphans, type ShapeChange, type StoredShape, updateShape } from "@reefkv/database/internal/rows"
 import type { Relations } from "@reefkv/format/internal/browse"
 import { messageOf } from "@reefkv/wire/internal"
@@ -12,7 +12,7 @@ import { orphanText } from "../orphanText.ts"
 const lostLine = (child: string, parent: string): string =>
   `${child}: its reference to ${parent} is lost. Call db.checkReferences before you write, which stores it again`
 
-const orphanLines = async (store: ByteStore, name: string, signal: AbortSignal): Promise<ReadonlyArray<string>> => {
+const orphanLines = async (store: Store, name: string, signal: AbortSignal): Promise<ReadonlyArray<string>> => {
   try {
     const {
       missing,
@@ -28,7 +28,7 @@ const orphanLines = async (store: ByteStore, name: string, signal: AbortSignal):
 
 /** `shapes` must contain all collections. Returns report lines for the user. */
 export const repairReferences = async (
-  store: ByteStore,
+  store: Store,
   shapes: ReadonlyMap<string, Relations>,
   signal: AbortSignal
 ): Promise<ReadonlyArray<string>> => {

@@ -2,7 +2,7 @@
  * Writes a replacement shape without indexes for a collection whose shape is lost. The program then adds its indexes
  * again. Without any shape, the program would assume that the collection is empty and that its indexes are complete.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import {
   allIndexesOf,
   decodeRow,
@@ -20,7 +20,7 @@ import {
 import { unlessForeign } from "@reefkv/format/internal/browse"
 import { isBytes, startsWith } from "@reefkv/wire"
 
-type Transact = ByteStore["transaction"]
+type Transact = Store["transaction"]
 
 const pairsPerPage = 256
 

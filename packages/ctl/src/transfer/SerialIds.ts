@@ -2,13 +2,13 @@
  * Prevents collisions between the serial ids that an import generates, the ids in the file, and the ids that the source
  * collection has used.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { type AnyCollection, fieldOf, keepIds, lockLastId, readShape } from "@reefkv/database/internal/rows"
 import { shown } from "@reefkv/format"
 import { BadInput, type FileRow } from "./FileRow.ts"
 
 export class SerialIds {
-  private readonly store: ByteStore
+  private readonly store: Store
   private readonly name: string
   /** Undefined unless the definition generates serial ids. */
   private readonly field: string | undefined
@@ -20,7 +20,7 @@ export class SerialIds {
   /** The last id of the exported collection, or 0. */
   lastExported = 0
 
-  constructor(store: ByteStore, name: string, definition: AnyCollection | undefined) {
+  constructor(store: Store, name: string, definition: AnyCollection | undefined) {
     this.store = store
     this.name = name
     this.field = definition?.generate === "serial" ? definition.keyFields?.[0] : undefined

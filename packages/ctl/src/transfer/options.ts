@@ -2,7 +2,7 @@
  * The arguments of `exportRows` and `importRows`. The commands import this file at startup, so it must not load any
  * other module.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 
 export const cellTypes = ["string", "number", "boolean", "bigint", "date", "bytes", "json"] as const
 export type CellType = (typeof cellTypes)[number]
@@ -11,7 +11,7 @@ export const dateOrders = ["dmy", "mdy"] as const
 export type DateOrder = (typeof dateOrders)[number]
 
 export interface RowStore {
-  readonly store: ByteStore
+  readonly store: Store
   readonly isEmbedded: boolean
 }
 

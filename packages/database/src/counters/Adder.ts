@@ -2,7 +2,7 @@
  * Implements `db.add` and `db.deleteCounter`. Additions that are waiting for the same counter are batched: they share
  * one position in the write queue and one commit, so they succeed or fail together.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import type { Space, WritePermit, WriteQueue } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
@@ -35,13 +35,13 @@ interface Batch {
 const totalAfter = ({ before, sum: { amount } }: Batch): Promise<bigint> => before.then((total) => total + amount)
 
 export class Adder {
-  private readonly store: ByteStore
+  private readonly store: Store
   private readonly writes: WriteQueue
   /** The batch of each counter that has not begun yet, and that further additions can join. */
   private readonly waiting = new Map<string, Batch>()
   private readonly spaces = new WeakMap<Caller, Space>()
 
-  constructor(store: ByteStore, writes: WriteQueue) {
+  constructor(store: Store, writes: WriteQueue) {
     this.store = store
     this.writes = writes
   }

@@ -1,5 +1,5 @@
 /** Counters: a bigint for each key, which can expire. */
-import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import type { KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
 import { CollectionError, tooLong } from "../errors/errors.ts"
@@ -34,11 +34,11 @@ export const checkedChange = (key: Key, amount: bigint, options: AddOptions | un
   return { packed, amount, ttlMs, mayExpire: ttlMs !== undefined }
 }
 
-export const add = async (txn: KvTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
+export const add = async (txn: StoreTransaction, key: Key, amount: bigint, options?: AddOptions): Promise<bigint> =>
   // Lock the counter, because concurrent transactions that add to it would otherwise conflict and retry repeatedly.
   (await changeCounter(txn, txn.getForUpdate, checkedChange(key, amount, options))) + amount
 
-export const deleteCounter = async (txn: KvTransaction, key: Key): Promise<boolean> =>
+export const deleteCounter = async (txn: StoreTransaction, key: Key): Promise<boolean> =>
   deleteStored(txn, txn.getForUpdate, storedKey(key, "counter"))
 
 export const total = async (source: ReadSource, key: Key): Promise<bigint> => {

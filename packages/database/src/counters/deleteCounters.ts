@@ -1,5 +1,5 @@
 /** Deletes the counters with a prefix, page by page. */
-import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import type { Store, StoreTransaction } from "@reefkv/client/facade"
 import { checkOptions, type WriteQueue } from "@reefkv/client/internal"
 import { type KeyPart, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
 import { afterPart } from "../calls/rowsChanged.ts"
@@ -12,7 +12,7 @@ const countersAtOnce = 128
 
 /** Returns the number of deleted counters that had not expired, so the result does not depend on the cleanup. */
 export const deleteCounters = async (
-  store: ByteStore,
+  store: Store,
   writes: WriteQueue,
   options: { readonly prefix?: ReadonlyArray<KeyPart> | KeyPart } = {}
 ): Promise<number> => {
@@ -21,7 +21,7 @@ export const deleteCounters = async (
   if (partsOf(prefix).length === 0) {
     throw errorIn("deleteCounters", 'the prefix must have at least one part, as in { prefix: ["visits"] }')
   }
-  const deletePage = async (txn: KvTransaction, range: Range) => {
+  const deletePage = async (txn: StoreTransaction, range: Range) => {
     const page = await txn.scan({ ...range, limit: countersAtOnce }).toArray()
     const expiries = await expiriesOf(txn, page)
     let live = 0

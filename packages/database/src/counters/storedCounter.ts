@@ -6,7 +6,7 @@
  * program without TTL support drops the mark. Reads, and each `add` with a TTL, therefore read the expiry time even if
  * the mark is missing.
  */
-import type { ByteStore, Entry, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
+import type { Entry, KvSnapshot, Store, StoreTransaction } from "@reefkv/client/facade"
 import {
   counterDueExtraBytes,
   counterDueKey,
@@ -56,7 +56,7 @@ const absent: Counter = { total: 0n, leftMs: undefined }
  * For each transaction, the counters that it has changed without reading their expiry time. Maps the `mapKey` of each
  * counter to the function with which the counter was read.
  */
-const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, KvTransaction["get"]>>()
+const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, StoreTransaction["get"]>>()
 
 /** Reads a counter. Like a row, a counter counts as expired if its expiry time is not after the reader's timestamp. */
 export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uint8Array): Promise<Counter> => {
@@ -114,8 +114,8 @@ export interface Change {
  * Each write of the expiry time also writes the counter's key, so a lock or a conflict on that key protects both.
  */
 export const changeCounter = async (
-  txn: KvTransaction,
-  read: KvTransaction["get"],
+  txn: StoreTransaction,
+  read: StoreTransaction["get"],
   { amount, mayExpire, packed, ttlMs }: Change
 ): Promise<bigint> => {
   const value = await read(packed)
@@ -147,7 +147,7 @@ export const changeCounter = async (
  * expired. The due entry must be deleted too, because the cleanup would otherwise delete a later counter with this key.
  */
 export const removeCounter = async (
-  txn: KvTransaction,
+  txn: StoreTransaction,
   packed: Uint8Array,
   value: Stored,
   expiry: Stored
@@ -164,7 +164,7 @@ export const removeCounter = async (
 }
 
 /** Reads and deletes a counter. `read` is the transaction's `get` or `getForUpdate`. */
-export const deleteStored = async (txn: KvTransaction, read: KvTransaction["get"], packed: Uint8Array) =>
+export const deleteStored = async (txn: StoreTransaction, read: StoreTransaction["get"], packed: Uint8Array) =>
   removeCounter(txn, packed, await read(packed), canExpire(packed) ? await read(counterExpiryKey(packed)) : undefined)
 
 export const dueCounters: ExpiryList = {
@@ -183,5 +183,5 @@ export const dueCounters: ExpiryList = {
 /**
  * Deletes the counters that have expired since `fromMs`. Returns the time up to which all due counters were processed.
  */
-export const deleteExpiredCounters = (store: ByteStore, fromMs: number, isEnded: () => boolean): Promise<number> =>
+export const deleteExpiredCounters = (store: Store, fromMs: number, isEnded: () => boolean): Promise<number> =>
   deleteDue(store, dueCounters, fromMs, isEnded)

@@ -3,6 +3,7 @@ import type { ReadSource } from "../store/ReadSource.ts"
 import type { Clock, PeekTime } from "../time/Clock.ts"
 import type { Backups } from "./BackupCalls.ts"
 import type { Database } from "./Database.ts"
+import type { Embedded } from "./internals.ts"
 import type { StandbyOptions } from "./standby.ts"
 
 export interface DatabaseOptions extends StandbyOptions {
@@ -27,6 +28,7 @@ export interface DatabaseOptions extends StandbyOptions {
   readonly clock?: Clock
   /** True for an embedded store. No other program may ever delete its expired rows, so `close` runs a short cleanup. */
   readonly isEmbedded?: boolean
+  readonly embedded?: Embedded
   readonly peekTime?: PeekTime | undefined
   /**
    * Loads the functions `backup` and `restore`. A simulated database has none. The signal `closing` is aborted when the

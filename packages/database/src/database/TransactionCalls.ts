@@ -1,4 +1,4 @@
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import type { KeyPart } from "@reefkv/format"
 import { type CallScope, wrapMethods, wrapperOfClass } from "../calls/publicCalls.ts"
 import { sharedGetter } from "../calls/sharedGetter.ts"
@@ -27,7 +27,7 @@ export interface TransactionHost extends Services {
 
 class TransactionCalls {
   readonly #host: TransactionHost
-  readonly #txn: KvTransaction
+  readonly #txn: StoreTransaction
   readonly #access: TransactionAccess
   readonly #scope: CallScope
   /** Programs call `tx.in` for each statement, and creating a table takes longer than most statements. */
@@ -35,7 +35,7 @@ class TransactionCalls {
   /** The object that the program receives. */
   readonly tx: DatabaseTransaction
 
-  constructor(host: TransactionHost, txn: KvTransaction, access: TransactionAccess) {
+  constructor(host: TransactionHost, txn: StoreTransaction, access: TransactionAccess) {
     this.#host = host
     this.#txn = txn
     this.#access = access
@@ -99,6 +99,6 @@ const wrapCalls = wrapperOfClass(TransactionCalls, ["timestamp"])
 
 export const makeTransaction = (
   host: TransactionHost,
-  txn: KvTransaction,
+  txn: StoreTransaction,
   access: TransactionAccess
 ): DatabaseTransaction => new TransactionCalls(host, txn, access).tx

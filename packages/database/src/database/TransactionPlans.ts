@@ -1,7 +1,6 @@
 /** Changes the plans of a transaction's `find` calls after a conflict that another plan could avoid. */
 import { KvError } from "@reefkv/client"
-import type { KvTransaction } from "@reefkv/client/facade"
-import { conflictingRead } from "@reefkv/client/internal"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { terminalLine } from "@reefkv/wire"
 import { PlanRotation, transactionPolicies } from "../calls/PlanRotation.ts"
 
@@ -10,7 +9,7 @@ export class TransactionPlans extends PlanRotation {
    * The latest attempt, if the transaction is serializable. Only a serializable transaction can conflict on what a
    * `find` has read.
    */
-  private txn: KvTransaction | undefined
+  private txn: StoreTransaction | undefined
 
   constructor() {
     super(transactionPolicies)
@@ -21,7 +20,7 @@ export class TransactionPlans extends PlanRotation {
    * has read. A conflict on a written row keeps the policy, because a slower plan would only hold that row's lock for
    * longer.
    */
-  onRun(txn: KvTransaction): void {
+  onRun(txn: StoreTransaction): void {
     this.onRunEnd()
     const key = this.conflictingKey()
     if (this.choiceAt(key) !== undefined) this.advance(key)
@@ -42,6 +41,6 @@ export class TransactionPlans extends PlanRotation {
   }
 
   private conflictingKey(): Uint8Array | undefined {
-    return this.txn && conflictingRead(this.txn)
+    return this.txn?.conflictingRead
   }
 }

@@ -3,7 +3,7 @@
  * that does not read the previous row leaves such an entry behind, and the background cleanup finds it only when it is
  * due.
  */
-import type { ByteStore, Entry } from "@reefkv/client/facade"
+import type { Entry, Store } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { collectionIn, expiriesBetween, type KeyPart, rowKeyOf, unpackKey } from "@reefkv/format/internal"
 import { afterPart } from "../calls/rowsChanged.ts"
@@ -17,7 +17,7 @@ import { pageBytesMax } from "../store/PageSize.ts"
 const entriesAtOnce = 64
 
 export const deleteExpiredRows = async (
-  store: ByteStore,
+  store: Store,
   shapes: Shapes,
   definition: AnyCollection,
   options: { readonly prefix?: ReadonlyArray<KeyPart> } = {}

@@ -1,6 +1,6 @@
 /** Builds the object `db` on a store. `Database` documents its methods. */
 import { hold } from "@reefkv/client"
-import type { ByteStore, TransactionOptions } from "@reefkv/client/facade"
+import type { Store, TransactionOptions } from "@reefkv/client/facade"
 import { reachabilityProbe, throughQueue } from "@reefkv/client/internal"
 import { describeKey, type KeyPart } from "@reefkv/format"
 import type { CallMeter } from "../calls/CallMeter.ts"
@@ -25,7 +25,7 @@ import { makeServices, type Services } from "./services.ts"
 import { makeSnapshot } from "./snapshots.ts"
 import type { TransactionHost } from "./TransactionCalls.ts"
 
-export const makeDatabase = (raw: ByteStore, options: DatabaseOptions): Database => {
+export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => {
   const host = withQueues(makeServices(raw, options), options.processName)
   const { background, clock, queries, shapes, store, stores, writes } = host
   const tables = directAccess(host, options.batchShare)
@@ -48,7 +48,7 @@ export const makeDatabase = (raw: ByteStore, options: DatabaseOptions): Database
     ...counterCalls(host),
     ...host.schemaChanges,
     ...backupCalls(options, background.signal),
-    raw: rawCalls(host, tables, raw, queued, options.timeoutMs),
+    raw: rawCalls(host, tables, raw, queued, options),
     close,
     [Symbol.asyncDispose]: close
   }
@@ -59,7 +59,7 @@ export const makeDatabase = (raw: ByteStore, options: DatabaseOptions): Database
 const withQueues = (services: Services, processName: string | undefined): TransactionHost => {
   const { background, forDecisions, forWrites, mayBeStale, onEvent, shapes, store, writes } = services
   const transactionIn =
-    (given: ByteStore): Transact =>
+    (given: Store): Transact =>
     (body, options) =>
       runTransaction(host, given, body, options)
   const queues: Queues = new Queues(

@@ -1,11 +1,11 @@
-import type { ByteStore } from "@reefkv/client/facade"
+import type { ByteStore, Store } from "@reefkv/client/facade"
 import { defaultTimeoutMs } from "@reefkv/client/internal"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import type { Database } from "./Database.ts"
-import { embeddedOf } from "./embeddedOf.ts"
-import { hostOf } from "./hostOf.ts"
+import type { DatabaseOptions } from "./DatabaseOptions.ts"
+import { addInternals } from "./internals.ts"
 import { runTransaction } from "./runTransaction.ts"
 import type { TransactionHost } from "./TransactionCalls.ts"
 
@@ -13,9 +13,9 @@ import type { TransactionHost } from "./TransactionCalls.ts"
 export const rawCalls = (
   host: TransactionHost,
   tables: WriteAccess,
-  raw: ByteStore,
+  raw: Store,
   queued: ByteStore,
-  timeoutMs = defaultTimeoutMs
+  { embedded, timeoutMs = defaultTimeoutMs }: DatabaseOptions
 ): ByteStore => {
   const { background, forApplication, onEvent, queries, shapes, slowCalls, store, stores } = host
   const scopeOf = (prefix: string): CallScope => ({ ...directScope(slowCalls, "raw", prefix), isRaw: true })
@@ -31,8 +31,6 @@ export const rawCalls = (
       )
     })
   const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }
-  hostOf.set(calls, { store: raw, shapes, background, queries, onEvent, timeoutMs })
-  const embedded = embeddedOf.get(raw)
-  if (embedded !== undefined) embeddedOf.set(calls, embedded)
+  addInternals(calls, { store: raw, shapes, background, queries, onEvent, timeoutMs }, embedded)
   return calls
 }

@@ -1,5 +1,5 @@
-import type { ByteStore, KvTransaction, TransactionOptions } from "@reefkv/client/facade"
-import { awaitedCallsOf } from "@reefkv/client/internal"
+import type { Store, StoreTransaction, TransactionOptions } from "@reefkv/client/facade"
+import { AwaitedCalls } from "@reefkv/client/internal"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { KvError } from "../errors/errors.ts"
@@ -9,7 +9,7 @@ import { TransactionPlans } from "./TransactionPlans.ts"
 
 export const runTransaction = async <A>(
   host: TransactionHost,
-  given: ByteStore,
+  given: Store,
   body: (tx: DatabaseTransaction) => A | Promise<A>,
   options?: TransactionOptions,
   meter?: CallMeter
@@ -21,14 +21,14 @@ export const runTransaction = async <A>(
   }
   queries.checkOutside("a transaction")
   let runs = 0
-  let last: KvTransaction | undefined
+  let last: StoreTransaction | undefined
   const plans = new TransactionPlans()
-  const run = async (txn: KvTransaction): Promise<A> => {
+  const run = async (txn: StoreTransaction): Promise<A> => {
     plans.onRun(txn)
     last = txn
     runs += 1
     if (meter !== undefined) meter.attempts = runs
-    const awaited = given === forApplication ? awaitedCallsOf(txn) : undefined
+    const awaited = given === forApplication ? new AwaitedCalls(txn) : undefined
     const access = transactionAccess(shapes, txn, stores.intendWriteIn(txn), meter, plans, awaited)
     const result = await body(makeTransaction(host, txn, access))
     const checking = awaited?.check()

@@ -1,4 +1,4 @@
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { WriteQueue } from "@reefkv/client/internal"
 import { SlowCalls } from "../calls/SlowCalls.ts"
 import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
@@ -18,7 +18,7 @@ import { withStandby } from "./standby.ts"
 
 export type Services = ReturnType<typeof makeServices>
 
-export const makeServices = (raw: ByteStore, options: DatabaseOptions) => {
+export const makeServices = (raw: Store, options: DatabaseOptions) => {
   const {
     clock = realClock,
     isEmbedded = false,

@@ -11,7 +11,7 @@
  * - Catching up waits for the holder's writes, and leaves the archive with the holder. Only a durable standby can do
  *   that.
  */
-import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import type { Store, StoreTransaction } from "@reefkv/client/facade"
 import { fillerKey } from "@reefkv/format"
 import { terminalLine } from "@reefkv/wire"
 import { Background } from "../background/Background.ts"
@@ -48,7 +48,7 @@ export interface CatchUp {
 /**
  * Returns a variant of the store for each kind of operation. Without standby options, every variant is `given` itself.
  */
-export const withStandby = (given: ByteStore, { catchUp, defersWork, isStandby }: StandbyOptions, clock: Clock) => {
+export const withStandby = (given: Store, { catchUp, defersWork, isStandby }: StandbyOptions, clock: Clock) => {
   const mayBeStale = isStandby ?? (() => false)
   const raw = catchingUp(given, catchUp, ({ isolation }) => isolation === "serializable")
   const store = isStandby === undefined ? raw : recheckingViolations(raw, isStandby)
@@ -72,12 +72,12 @@ export const withStandby = (given: ByteStore, { catchUp, defersWork, isStandby }
      * Must be called at the start of a transaction attempt. On a standby, returns a function that forces the attempt to
      * commit, as `forWrites` does.
      */
-    intendWriteIn: (txn: KvTransaction) => (mayBeStale() ? () => forceCommit(txn) : undefined),
+    intendWriteIn: (txn: StoreTransaction) => (mayBeStale() ? () => forceCommit(txn) : undefined),
     /**
      * Calls `use` once reads outside a transaction see all rows. A standby first takes over the archive by a write to
      * `through`, which must be a store built on `store`.
      */
-    whenCurrent: <A>(through: ByteStore, use: () => Promise<A>): Promise<A> =>
+    whenCurrent: <A>(through: Store, use: () => Promise<A>): Promise<A> =>
       mayBeStale() ? takeArchive(through).then(use) : use(),
     mayBeStale,
     /** A standby leaves background work to the holder, because a background write would take over the archive. */
@@ -88,16 +88,16 @@ export const withStandby = (given: ByteStore, { catchUp, defersWork, isStandby }
 /** No collection has an empty name, so this key never has a value. */
 const unusedKey = fillerKey("")
 
-const forceCommit = (txn: KvTransaction): void => txn.delete(unusedKey)
+const forceCommit = (txn: StoreTransaction): void => txn.delete(unusedKey)
 
 /**
  * Takes over the archive with a no-op write. Afterwards this database has all rows of the former holder. Can reject
  * like any other write of a standby.
  */
-const takeArchive = (store: ByteStore, signal?: AbortSignal): Promise<void> =>
+const takeArchive = (store: Store, signal?: AbortSignal): Promise<void> =>
   store.transaction(async (txn) => forceCommit(txn), { isolation: "snapshot", ...(signal && { signal }) })
 
-const forcingCommits = (store: ByteStore, isStandby: () => boolean): ByteStore => ({
+const forcingCommits = (store: Store, isStandby: () => boolean): Store => ({
   ...store,
   transaction: (body, options) =>
     store.transaction((txn) => {
@@ -112,7 +112,7 @@ const dependsOnRows = new Set(["exists", "taken", "missing-parent", "has-childre
  * Wraps a store so that a standby retries a write once on current data after a constraint violation. The holder may
  * have changed the rows that caused the violation.
  */
-const recheckingViolations = (store: ByteStore, isStandby: () => boolean): ByteStore => ({
+const recheckingViolations = (store: Store, isStandby: () => boolean): Store => ({
   ...store,
   transaction: (body, options) => {
     if (!isStandby()) return store.transaction(body, options)
@@ -137,16 +137,16 @@ const timedOut = ({ archive }: CatchUp, lastProblem: string | undefined): KvErro
  * writes, because its snapshot begins only with its first read.
  */
 export const catchingUp = (
-  store: ByteStore,
+  store: Store,
   catchUp: CatchUp | undefined,
-  isChosen: (txn: KvTransaction) => boolean
-): ByteStore => {
+  isChosen: (txn: StoreTransaction) => boolean
+): Store => {
   if (catchUp === undefined) return store
-  const transaction: ByteStore["transaction"] = (body, options) => {
+  const transaction: Store["transaction"] = (body, options) => {
     if (typeof body !== "function" || !catchUp.isNeeded()) return store.transaction(body, options)
     let state: "due" | "waiting" | "done" = "due"
     let problem: string | undefined
-    const afterCatchUp = async (txn: KvTransaction) => {
+    const afterCatchUp = async (txn: StoreTransaction) => {
       if (state !== "done" && isChosen(txn)) {
         state = "waiting"
         await catchUp.run(txn.signal, (why) => {

@@ -7,8 +7,8 @@
  * running, and checks each new subscription against them.
  */
 
-import type { ByteStore, Change } from "@reefkv/client/facade"
-import { needsKnownHistory, pagesInBackground } from "@reefkv/client/internal"
+import type { Change, Store } from "@reefkv/client/facade"
+import { needsKnownHistory } from "@reefkv/client/internal"
 import type { Range } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { firstNotBelow } from "@reefkv/wire/internal"
@@ -36,7 +36,7 @@ export interface Subscription {
 }
 
 export interface FeedHost {
-  readonly store: ByteStore
+  readonly store: Store
   isAnyQueryRunning(): boolean
   /** The watch has failed. The feed reports no more changes. */
   onFailure(feed: Feed, error: unknown): void
@@ -98,7 +98,7 @@ export class Feed {
       since,
       signal: this.closing.signal
     })
-    for await (const page of pagesInBackground(watch)) this.onChanges(page)
+    for await (const page of watch.pagesInBackground) this.onChanges(page)
   }
 
   private onChanges(page: ReadonlyArray<Change>): void {

@@ -3,7 +3,7 @@
  * If the feed's watch fails with a transient error, its queries run again, and so start a new feed from their new
  * snapshots.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { allCounters, counterKey, type KeyPart, packKey, type Range, tuplesWith } from "@reefkv/format"
 import { mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../errors/errors.ts"
@@ -27,7 +27,7 @@ export class Feeds {
   private readonly open = new Map<string, Feed>()
   private mayWatchEveryCounter = true
 
-  constructor(store: ByteStore, clock: Clock, isAnyQueryRunning: () => boolean) {
+  constructor(store: Store, clock: Clock, isAnyQueryRunning: () => boolean) {
     this.host = { store, isAnyQueryRunning, onFailure: (feed, error) => void this.onFailure(feed, error) }
     this.clock = clock
   }

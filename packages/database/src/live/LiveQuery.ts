@@ -5,7 +5,7 @@
  *   stale ── the reader asks ──▶ running ──▶ current ── a change, an expiry, or a lost feed ──▶ stale
  */
 import { hold } from "@reefkv/client"
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { encodeExactly, msOf, type Range, Unstorable } from "@reefkv/format"
 import { makeSequence } from "../background/sequence.ts"
 import { livePolicies, type PlanPolicy, PlanRotation } from "../calls/PlanRotation.ts"
@@ -29,7 +29,7 @@ const expiryCheckMsMax = 60_000
 const expiryCheckMsMin = 10
 
 export interface QueryHost {
-  readonly store: ByteStore
+  readonly store: Store
   readonly clock: Clock
   readonly runs: Runs
   /** The loops that have begun and not ended. */

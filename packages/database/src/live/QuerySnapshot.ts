@@ -2,8 +2,8 @@
  * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
  * function has returned.
  */
-import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
-import { directReadsOf, type KvDirectReads, recording } from "@reefkv/client/internal"
+import type { KvSnapshot, Store } from "@reefkv/client/facade"
+import { type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
 import type { PlanRotation } from "../calls/PlanRotation.ts"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
@@ -43,7 +43,7 @@ export class QuerySnapshot {
   private hasEnded = false
 
   /** Takes a snapshot, and protects its MVCC versions from garbage collection until `end`. */
-  constructor(store: ByteStore, feeds: Feeds) {
+  constructor(store: Store, feeds: Feeds) {
     const snapshot = store.snapshot(recording(this.dependencies))
     this.reader = this.guarded(store, snapshot)
     this.hold = snapshot.hold?.()
@@ -96,9 +96,9 @@ export class QuerySnapshot {
    * Wraps the snapshot's methods that collections and counters use, so that each read is counted, and fails after
    * `end`.
    */
-  private guarded(store: ByteStore, snapshot: KvSnapshot): CountReader {
+  private guarded(store: Store, snapshot: KvSnapshot): CountReader {
     const { dependencies } = this
-    const direct = directReadsOf(snapshot)
+    const { direct } = snapshot
     return {
       ...snapshot,
       readsShape: true,
@@ -109,7 +109,7 @@ export class QuerySnapshot {
         addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs),
         // Estimates use a new snapshot, which records no dependency. They need not be from the run's timestamp.
         estimate: (range, limit) =>
-          this.read(async () => (await directReadsOf(store.snapshot())?.count(range, limit, false))?.count ?? 0),
+          this.read(async () => (await store.snapshot().direct?.count(range, limit, false))?.count ?? 0),
         peek: (key) => this.read(() => store.snapshot().get(key))
       },
       get: (key) => this.read(() => snapshot.get(key)),

@@ -1,5 +1,5 @@
 /** Runs the functions of live queries, each on a new snapshot, and only a bounded number at a time. */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import type { PlanRotation } from "../calls/PlanRotation.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { errorIn } from "../errors/errors.ts"
@@ -22,7 +22,7 @@ export const waitMsMax = 60_000
 export type Query<A> = (snapshot: DatabaseSnapshot) => A | Promise<A>
 
 export interface RunHost {
-  readonly store: ByteStore
+  readonly store: Store
   readonly shapes: Shapes
   readonly clock: Clock
   readonly context: QueryContext

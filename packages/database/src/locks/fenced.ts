@@ -3,13 +3,13 @@
  * holds the lock, because its signal is aborted only when the next renewal fails. Without fencing, it could meanwhile
  * write entries of an index that another process has dropped.
  */
-import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot, Store } from "@reefkv/client/facade"
 import { later } from "@reefkv/format"
 import { errorIn } from "../errors/errors.ts"
 import { recordOf } from "./lock.ts"
 
 /** Returns a store whose transactions commit only while no other process has taken the lock. `name` is for errors. */
-export const fenced = (store: ByteStore, key: Uint8Array, name: string, token: bigint): ByteStore => {
+export const fenced = (store: Store, key: Uint8Array, name: string, token: bigint): Store => {
   /** Returns the last timestamp at which this process certainly holds the lock, or 0 if it has lost the lock. */
   const heldUntil = async (reader: KvSnapshot): Promise<bigint> => {
     const record = recordOf(await reader.get(key))

@@ -3,8 +3,7 @@
  * directly on the stored bytes, because a table would read each row again before deleting it, which would cost one more
  * round trip per job.
  */
-import type { KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { frozenView, relyOnAbsence } from "@reefkv/client/internal"
+import type { KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
 import {
   decodeRow,
   decodeValue,
@@ -58,11 +57,11 @@ export interface FirstRead {
 export const promotionAt = (timeMs: number): QueueKey => queueKeys.promote(timeMs, [0n, 0])
 
 export class DueRows {
-  private readonly txn: KvTransaction
+  private readonly txn: StoreTransaction
   private readonly messages: Messages
   private readonly head: Uint8Array
 
-  constructor(txn: KvTransaction, messages: Messages) {
+  constructor(txn: StoreTransaction, messages: Messages) {
     this.txn = txn
     this.messages = messages
     this.head = rowsOf(messages.name)
@@ -113,7 +112,7 @@ export class DueRows {
 
   /** Makes the transaction commit only while the queue is not paused. The caller must have found no pause row. */
   relyOnNoPause(): void {
-    relyOnAbsence(this.txn, join(this.head, pausedKey))
+    this.txn.relyOnAbsence(join(this.head, pausedKey))
   }
 
   /** Deletes a row. A queue has no indexes and no expiry, so there are no other entries to delete. */
@@ -140,7 +139,7 @@ export class DueRows {
   }
 
   private async withView<A>(use: (view: KvSnapshot) => Promise<A>): Promise<A> {
-    const view = frozenView(this.txn)
+    const view = this.txn.frozenView()
     try {
       return await use(view)
     } finally {

@@ -3,7 +3,7 @@
  * Promotions are sorted by time and do not name their group, so one scan serves all moves that have asked since the
  * previous scan began.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
 import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import { DueRows, type Found, promotionAt } from "./DueRows.ts"
@@ -39,13 +39,13 @@ const nameOf = ([, dueMs, sent, number]: QueueKey): string => `${dueMs} ${sent} 
 export const messageKeyOf = (promotion: QueueKey): QueueKey => queueKeys.waiting(promotion[1], serialOf(promotion))
 
 export class PromotionScanner {
-  private readonly store: ByteStore
+  private readonly store: Store
   private readonly messages: Messages
   private readonly cache = new Map<string, { readonly lane: number; readonly bytes: number }>()
   private readonly requests: Array<Request> = []
   private isScanning = false
 
-  constructor(store: ByteStore, messages: Messages) {
+  constructor(store: Store, messages: Messages) {
     this.store = store
     this.messages = messages
   }

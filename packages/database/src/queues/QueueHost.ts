@@ -1,6 +1,6 @@
 /** The services that a database provides to its queues. */
 
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import type { QueueKey } from "@reefkv/format/internal"
 import type { Background } from "../background/Background.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
@@ -17,7 +17,7 @@ export interface QueueSnapshot {
 }
 
 export interface QueueHost {
-  readonly store: ByteStore
+  readonly store: Store
   readonly shapes: Shapes
   readonly processName?: string | undefined
   readonly background: Background

@@ -4,7 +4,7 @@
  * only while the consumer needs them, because during a backlog each consumer would receive every write of all other
  * consumers.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import {
   allSlots,
   groupOfSlot,
@@ -64,7 +64,7 @@ const isSeenAt = (timestamp: bigint, { revision }: Put): boolean => revision !==
 const noChanges = (): Changes => ({ added: new Map(), freed: new Set(), hasGap: false })
 
 export class QueueWatch {
-  private readonly store: ByteStore
+  private readonly store: Store
   private readonly prefix: Uint8Array
   private readonly heads: HeadsView
   private readonly clock: Clock
@@ -85,7 +85,7 @@ export class QueueWatch {
   /** The puts that were reported during the current take. Undefined during a wait. */
   private unchecked: Array<Put> | undefined
 
-  constructor(store: ByteStore, queue: string, clock: Clock, heads: HeadsView) {
+  constructor(store: Store, queue: string, clock: Clock, heads: HeadsView) {
     this.store = store
     this.prefix = rowsOf(queue)
     this.heads = heads

@@ -2,16 +2,16 @@
  * Keeps consumers, schedules and cleanups idle while the database may be empty. Their writes would keep a restore from
  * starting, and what they have learned would be wrong after it.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { shapeKey } from "@reefkv/format"
 import { isHalfRestored } from "../errors/errors.ts"
 
 export class StoredQueues {
-  private readonly store: ByteStore
+  private readonly store: Store
   /** It stays true, because a restore needs an empty database, and a queue's shape is never deleted. */
   private hasAny = false
 
-  constructor(store: ByteStore) {
+  constructor(store: Store) {
     this.store = store
   }
 

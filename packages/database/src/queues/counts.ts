@@ -3,7 +3,7 @@
  * only by its value, so the messages that are due within the longest lease are read. No count is stored, because all
  * senders would conflict on its key.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import {
   decodeValue,
   dueMsOf,
@@ -43,7 +43,7 @@ const firstRows = 256
 export const longestLeaseMs = (stored?: Uint8Array): number => (stored ? Number(decodeValue(stored)) : 30_000)
 
 export const countMessages = async (
-  store: ByteStore,
+  store: Store,
   snapshot: QueueSnapshot,
   messages: Messages
 ): Promise<QueueCounts> => {

@@ -8,7 +8,7 @@
  * A running job loses its message, as if another consumer had finished it. Its outcome then stores no retry, dead
  * letter or kept id. The job keeps its slot, which limits `groupConcurrency` until the handler returns.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import {
   allSchedules,
@@ -193,7 +193,7 @@ class GroupDeletion {
   /** Checks each row again, because it may have changed since the pass began. Returns the number of messages. */
   private async removeRows(
     rows: QueueRows,
-    txn: KvTransaction,
+    txn: StoreTransaction,
     positions: ReadonlyArray<Uint8Array>,
     values: ReadonlyArray<Uint8Array | undefined>
   ): Promise<number> {

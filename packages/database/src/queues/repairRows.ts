@@ -9,7 +9,7 @@
  * again and writes them, so it conflicts with any consumer, sender or other repair that changes them meanwhile. The
  * repair stores no progress: after a crash it starts again, and a healthy row is only read.
  */
-import type { ByteStore, KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot, Store } from "@reefkv/client/facade"
 import { yieldToEventLoop } from "@reefkv/client/internal"
 import {
   decodeRow,
@@ -136,7 +136,7 @@ const faultsIn = async (step: Step, page: ReadonlyArray<Row>, read: Read): Promi
 
 /** The part of `QueueHost` that a repair uses. */
 export interface RepairHost {
-  readonly store: ByteStore
+  readonly store: Store
   readonly shapes: Shapes
   readonly background: Background
   readonly write: Transact

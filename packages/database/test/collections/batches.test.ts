@@ -39,12 +39,11 @@ beforeEach(async () => {
         return { ...scan, [Symbol.asyncIterator]: iterate, toArray: () => Array.fromAsync(iterate()), pages }
       },
       // A consumer reads through a view of its transaction. Without direct reads, all of them pass the methods above.
-      frozen: () =>
-        new Proxy(measured(reader.frozen(), true, read), {
-          get: (view, name) => (name === "direct" ? undefined : view[name])
-        })
+      frozenView: () => measured(reader.frozenView(), true, read),
+      direct: undefined,
+      viewNow: () => undefined
     }
-    return new Proxy(reader, { get: (_, name) => Reflect.get(own, name) ?? Reflect.get(reader, name) })
+    return new Proxy(reader, { get: (_, name) => Reflect.get(Object.hasOwn(own, name) ? own : reader, name) })
   }
   const { store } = world
   const transaction: Kv["transaction"] = (body, options) =>

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { encodeValue } from "@reefkv/format"
 import { openWritesMax, WriteQueue } from "../../../client/src/facade/WriteQueue.ts"
-import { open as openStore } from "../../../embedded/src/clients/open.ts"
+import { openStore } from "../../../embedded/src/clients/open.ts"
 import { KvError } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
@@ -60,7 +60,7 @@ test("an addition with a TTL finds the expiry that an older package has left, al
 notOnTikv("it opens an embedded store")(
   "calls that are written together fail together, and later ones go on",
   async () => {
-    const store = await openStore()
+    const store = await openStore({})
     let failures = 0
     const transaction: typeof store.transaction = (body, options) =>
       failures-- > 0 ? Promise.reject(new Error("no disk")) : store.transaction(body, options)

@@ -1,6 +1,6 @@
 /** Serializable isolation for collections and counters. The client's own suite covers keys and ranges. */
 import { describe, expect, test } from "bun:test"
-import { open as openStore } from "../../../embedded/src/clients/open.ts"
+import { openStore } from "../../../embedded/src/clients/open.ts"
 import { collection, connect, open, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
 import { virtualStore } from "../../../reefkv/test/virtualStore.ts"

@@ -201,7 +201,7 @@ describe("a purge of a group", () => {
           }
         }
       })
-      return { ...real, scan }
+      return { ...real, scan, direct: undefined }
     }
     expect([await world().process({}, { snapshot }).in(work).purgeGroup("ada"), scanned]).toEqual([2, 2])
   })

@@ -29,7 +29,8 @@ export const jobWorld = () => {
       new Proxy(txn, {
         get: (_, name) => {
           if (name === "put" || name === "delete") cost.writes += 1
-          if (name === "frozen") return () => counting(txn.frozen())
+          if (name === "frozenView") return () => counting(txn.frozenView())
+          if (name === "direct") return undefined
           if (name !== "scan") return Reflect.get(txn, name)
           return (options) => ({
             pages: async function* () {

@@ -1,7 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
 import type { KvTransaction } from "@reefkv/client/facade"
-import { frozenView } from "@reefkv/client/internal"
 import { msOf, unpackKey } from "@reefkv/format"
 import { z } from "zod"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../../../reefkv/src/index.ts"
@@ -247,16 +246,16 @@ test("a backlog is read from the last message on, not across the deleted ones ea
   const starts: Array<number> = []
   const recording = (txn: KvTransaction): KvTransaction => {
     const frozen = () => {
-      const view = frozenView(txn)
+      const view = txn.frozenView()
       const scan: KvTransaction["scan"] = (options) => {
         const [, , kind, endMs] = unpackKey(options?.end as Uint8Array, [])
         const isOfLanes = kind !== "waiting" || Number(endMs) <= 1
         if (!isOfLanes) starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
         return view.scan(options)
       }
-      return { ...view, scan }
+      return { ...view, scan, direct: undefined }
     }
-    return new Proxy(txn, { get: (_, name) => (name === "frozen" ? frozen : Reflect.get(txn, name)) })
+    return new Proxy(txn, { get: (_, name) => (name === "frozenView" ? frozen : Reflect.get(txn, name)) })
   }
   const transaction: Kv["transaction"] = (body, options) => store.transaction((txn) => body(recording(txn)), options)
   const nowMs = msOf(await store.snapshot().timestamp())

@@ -25,7 +25,8 @@ const countingProcess = () => {
   const counting = (view) =>
     new Proxy(view, {
       get: (_, name) => {
-        if (name === "frozen") return () => counting(view.frozen())
+        if (name === "frozenView") return () => counting(view.frozenView())
+        if (name === "direct") return undefined
         if (name === "scan") return (options) => scan(view, options)
         if (name === "delete") return (key) => deleted.add(hex(key)) && view.delete(key)
         return Reflect.get(view, name)

@@ -74,9 +74,6 @@ export interface EmbeddedStore {
    * if this process does not own the directory.
    */
   readonly peekTime?: () => PeekedTime | undefined
-}
-
-export interface GateAccess {
   readonly gate: WriteGate
   /** See `Tso.startLimitMs`. Undefined if this process did not own the directory when it opened the client. */
   readonly startLimitMs: number | undefined
@@ -86,15 +83,6 @@ export interface GateAccess {
   readonly ownClients: Effect.Effect<Clients, KvError, Scope.Scope>
   /** False if no process but the owner has the directory open. */
   readonly mayHaveGuests: Effect.Effect<boolean, KvError>
-}
-
-const gates = new WeakMap<EmbeddedStore, GateAccess>()
-
-/** Returns the store's write gate. The gate is not a member of `EmbeddedStore`, because that type is public. */
-export const gateOf = (embedded: EmbeddedStore): GateAccess => {
-  const found = gates.get(embedded)
-  if (found === undefined) throw new Error("this store was not opened by makeEmbeddedClient")
-  return found
 }
 
 type EmbeddedClient = Clients & { readonly embedded: EmbeddedStore }
@@ -159,8 +147,23 @@ const openClient = Effect.fnUntraced(function* (
       holds += by
       onHistory(false)
     })
+  const ungatedClients = Effect.suspend(() => {
+    const now = access()
+    return clientsOf(now?.role === "owner" ? now.parts.map(({ ungated }) => ungated) : parts, {})
+  })
+  const first = access()
+  const startLimitMs = first?.role === "owner" ? first.parts.at(-1)?.startLimitMs : undefined
+  const mayHaveGuests =
+    directory && engine.durable
+      ? changeFiles(`cannot read ${directory}`, () => guestIds(directory).length > 0)
+      : Effect.succeed(false)
   const embedded: EmbeddedStore = {
     parts,
+    gate,
+    startLimitMs,
+    ungatedClients,
+    ownClients: clientsOf(parts, options),
+    mayHaveGuests,
     holdHistory: Effect.acquireRelease(changeHolds(1), () => changeHolds(-1)),
     isOwner: () => access()?.role === "owner",
     backupSlot: () => {
@@ -178,16 +181,5 @@ const openClient = Effect.fnUntraced(function* (
       return true
     }
   }
-  const ungatedClients = Effect.suspend(() => {
-    const now = access()
-    return clientsOf(now?.role === "owner" ? now.parts.map(({ ungated }) => ungated) : parts, {})
-  })
-  const first = access()
-  const startLimitMs = first?.role === "owner" ? first.parts.at(-1)?.startLimitMs : undefined
-  const mayHaveGuests =
-    directory && engine.durable
-      ? changeFiles(`cannot read ${directory}`, () => guestIds(directory).length > 0)
-      : Effect.succeed(false)
-  gates.set(embedded, { gate, startLimitMs, ungatedClients, ownClients: clientsOf(parts, options), mayHaveGuests })
   return { ...(yield* clientsOf(parts, options)), embedded }
 })

@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path"
 import type { Kv } from "@reefkv/client"
+import type { Store } from "@reefkv/client/facade"
 import {
   checkOptions,
   checkSurplus,
@@ -9,6 +10,7 @@ import {
   makeKv,
   namesOf,
   openClients,
+  type StoreClients,
   withOrderedWrites,
   wrongOptions
 } from "@reefkv/client/internal"
@@ -50,7 +52,9 @@ export const open = async (
 }
 
 /** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
-export const openStore = async (options: EmbeddedOptions): Promise<Kv & { readonly embedded: EmbeddedStore }> => {
+export const openStore = async (
+  options: EmbeddedOptions
+): Promise<Store & StoreClients & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames)
   if (options.directory !== undefined && typeof options.directory !== "string") {
     throw invalidArgument(`open: directory must be a string, got ${shownType(options.directory)}`)

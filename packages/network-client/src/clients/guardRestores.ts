@@ -3,26 +3,15 @@ import { Effect } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 import { hasRestoreMark } from "../pd/restoreCheck.ts"
 import type { RawClientService } from "../raw/RawClient.ts"
-import type { Routing } from "../routing/makeRouting.ts"
 import { RestoreGate } from "../routing/RestoreGate.ts"
-import type { TxnClientService } from "../txn/contract/TxnClient.ts"
-
-interface Guardable {
-  readonly routing: Routing
-  readonly keyspaceId: number | undefined
-}
-
-/**
- * A property of a raw client's `scan` and of a transactional client's `watch`, because copies of a client share these.
- * The symbol is global, because after a hot reload another copy of this module can have made the clients.
- */
-export const guardable = Symbol.for("reefkv/guardable")
-
-const guardableOf = (method: object): Guardable | undefined => Reflect.get(method, guardable)
+import type { TxnClientService } from "./TxnClient.ts"
 
 const firstAnswerMs = 10_000
 
-const makeGate = ({ keyspaceId, routing: { fork, pd, runner, settings } }: Guardable): RestoreGate => {
+const makeGate = ({
+  routing: { fork, pd, runner, settings },
+  scheduler: { keyspaceId }
+}: TxnClientService): RestoreGate => {
   let hasStores = pd.updateBackupState !== undefined
   const readMark = Effect.gen(function* () {
     const deadlineMs = runner.nowMs() + Math.max(settings.timeoutMs, firstAnswerMs)
@@ -42,9 +31,7 @@ export const guardRestores = (
   waitMs = firstAnswerMs
 ): Effect.Effect<KvError | undefined> =>
   Effect.suspend(() => {
-    const [ofRaw, ofTxn] = [guardableOf(raw.scan), guardableOf(txn.watch)]
-    if (ofRaw === undefined || ofTxn === undefined) return Effect.die("these clients were not made by makeClients")
-    const gate = ofTxn.routing.slot.gate ?? makeGate(ofTxn)
-    for (const { routing } of [ofRaw, ofTxn]) routing.slot.gate = gate
+    const gate = txn.routing.slot.gate ?? makeGate(txn)
+    for (const { routing } of [raw, txn]) routing.slot.gate = gate
     return Effect.match(gate.pass(waitMs), { onFailure: (refusal) => refusal, onSuccess: () => undefined })
   })

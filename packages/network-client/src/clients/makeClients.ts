@@ -11,14 +11,12 @@ import type { KvError } from "../contract/KvError.ts"
 import { serversOf } from "../contract/Servers.ts"
 import type { KeyForm } from "../keyForm/KeyForm.ts"
 import { bothKinds, noTransactions, noWritesBesideWatch, onlyV2 } from "../keyForm/refusals.ts"
-import { schedulers } from "../pd/restoreCheck.ts"
 import { rawClientOver } from "../raw/makeRawClient.ts"
 import { RawClient, type RawClientService } from "../raw/RawClient.ts"
 import { makeRouting, type RoutingParts } from "../routing/makeRouting.ts"
 import { storeHas } from "../servers/abilities.ts"
-import { TxnClient, type TxnClientService } from "../txn/contract/TxnClient.ts"
-import { guardable } from "./guardRestores.ts"
 import { makeTxnClient } from "./makeTxnClient.ts"
+import { TxnClient, type TxnClientService } from "./TxnClient.ts"
 
 export interface Clients {
   readonly raw: RawClientService
@@ -68,6 +66,8 @@ export const makeClients = Effect.fnUntraced(function* (
     if (lacksV2()) return undefined
     return isMixed && sharesRegions() ? bothKinds("raw calls", "transactions", known()) : undefined
   }
+  const { keyspace } = parts.context
+  const keyspaceId = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
   const txn = yield* makeTxnClient(
     routing.forKeys(
       parts.txnCodec,
@@ -77,15 +77,13 @@ export const makeClients = Effect.fnUntraced(function* (
       },
       search && ((asked) => (lacksV2() && !asked.every(isOfTidb) ? onlyV2() : txnRefusal(mixedEarly)))
     ),
+    { pd: parts.pd, keyspaceId },
     parts.tikvHistoryMs,
     () => {
       // Do not count a watch that follows a raw call, because with API version V1 it is refused.
       usedWatch ||= !usedRaw
     }
   )
-  const { keyspace } = parts.context
-  const keyspaceId = keyspace?.case === "keyspaceId" ? keyspace.value : undefined
-  schedulers.set(txn.watch, { pd: parts.pd, keyspaceId })
   // Count only a successful transaction as use, because a store without transactions refuses them, and raw calls must
   // still work.
   const onCommitted = (): void => {
@@ -94,7 +92,6 @@ export const makeClients = Effect.fnUntraced(function* (
   const raw = rawClientOver(routing, (storeId) =>
     usedWatch && sharesRegions() && !storeHas(routing, storeId, "rawWritesBesideFeed") ? noWritesBesideWatch : undefined
   )
-  for (const method of [raw.scan, txn.watch]) Reflect.set(method, guardable, { routing, keyspaceId })
   if (!parts.sharesRegions) return { raw, txn }
   return {
     raw,

@@ -4,7 +4,6 @@ import { Effect, Random, type Scope } from "effect"
 import { countOf, timeoutOf } from "../contract/arguments.ts"
 import type { Routing } from "../routing/makeRouting.ts"
 import { TxnParts } from "../txn/attempt/TxnParts.ts"
-import type { TxnClientService } from "../txn/contract/TxnClient.ts"
 import { makeCollector } from "../txn/gc/makeCollector.ts"
 import { HistoryStart } from "../txn/history/HistoryStart.ts"
 import { makeClearLocks } from "../txn/locks/clearLocks.ts"
@@ -12,10 +11,12 @@ import { makeReads } from "../txn/reads/makeReads.ts"
 import { makeSecondPhases } from "../txn/requests/secondPhases.ts"
 import { makeTransactions } from "../txn/run/makeTransactions.ts"
 import { makeWatch } from "../watch/makeWatch.ts"
+import type { TxnClientService } from "./TxnClient.ts"
 
 /** Creates the transactional client. `routing` must be configured for transactional keys. */
 export const makeTxnClient = Effect.fnUntraced(function* (
   routing: Routing,
+  scheduler: TxnClientService["scheduler"],
   tikvHistoryMs?: number,
   onWatch?: () => void
 ): Effect.fn.Return<TxnClientService, never, Scope.Scope> {
@@ -29,7 +30,7 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   yield* Effect.forkScoped(parts.holds.run())
   const clearLocks = makeClearLocks(parts)
   const history = new HistoryStart(routing)
-  const watch = yield* makeWatch(parts, clearLocks, history, onWatch)
+  const watches = yield* makeWatch(parts, clearLocks, history, onWatch)
   let collecting: TxnParts | undefined
   /**
    * Returns the client parts for garbage collection. Keyspaces without their own safe points share the cluster's, so
@@ -45,7 +46,9 @@ export const makeTxnClient = Effect.fnUntraced(function* (
   return {
     ...makeTransactions(parts, clearLocks),
     ...makeReads(parts, clearLocks, history),
-    watch,
+    ...watches,
+    scheduler,
+    routing,
     collectGarbage: (options) =>
       runner.started(() => {
         const historyMs = countOf("historyMs", options.historyMs)

@@ -4,3 +4,4 @@
  */
 export type { Bytes } from "../contract/Bytes.ts"
 export * from "../contract/options.ts"
+export type { Presumption, TransactionOperations } from "../contract/TransactionOperations.ts"

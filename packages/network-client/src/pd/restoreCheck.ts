@@ -7,9 +7,6 @@ import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
 
-/** The scheduler and the keyspace of each transactional client. The key is its `watch` function, which copies of the client share. */
-export const schedulers = new WeakMap<object, { readonly pd: PdClient; readonly keyspaceId: number | undefined }>()
-
 /**
  * Returns true if the scheduler has a restore's record. `suffix` selects a different record of the restore. The record
  * names must match `RestoreJournal.ts` in the package `backup`.

@@ -31,6 +31,7 @@ import type {
   Swapped,
   WriteOptions
 } from "../contract/options.ts"
+import type { Routing } from "../routing/makeRouting.ts"
 
 export interface RegionDescription {
   readonly id: RegionId
@@ -46,6 +47,7 @@ export interface RegionDescription {
 }
 
 export interface RawClientService {
+  readonly routing: Routing
   readonly get: (key: Bytes, options?: CallOptions) => Effect.Effect<Uint8Array | undefined, KvError>
   /**
    * Returns one value or undefined for each key, in the order of the keys. The values are not read from one snapshot.

@@ -90,6 +90,7 @@ export function rawClientOver(routing: Routing, guard?: WriteHow["whyRefused"]):
   const scanStream = (options: ScanOptions = {}) => scan(routing, options, settings.timeoutMs)
 
   return {
+    routing,
     get: (key, options) =>
       runner.started(() => {
         const { command, timeoutMs } = get(key, options)

@@ -6,7 +6,6 @@ import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { type Range, usualKeyBytesMax } from "../contract/keys.ts"
 import type { Change, WatchOptions } from "../contract/options.ts"
 import { isTokenOutage } from "../contract/tokenOutage.ts"
-import type { TxnClientService } from "../txn/contract/TxnClient.ts"
 import type { HistoryStart } from "../txn/history/HistoryStart.ts"
 import type { ClearLocks } from "../txn/locks/clearLocks.ts"
 import type { ReadParts } from "../txn/reads/ReadParts.ts"
@@ -34,24 +33,25 @@ const printWarning = (message: string): void => globalThis.process?.emitWarning(
  * time. Rejects with KvError.
  */
 export type NextChanges = () => Promise<ReadonlyArray<Change>>
-type OpenWatch = (options: WatchOptions) => Effect.Effect<NextChanges, KvError, Scope.Scope>
 
-const withPromises = new WeakMap<TxnClientService["watch"], OpenWatch>()
-/** Returns the promise-based form of the client's `watch`, or undefined if a program has supplied its own `watch`. */
-export const openWatchOf = ({ watch }: TxnClientService): OpenWatch | undefined => withPromises.get(watch)
+export interface Watches {
+  /**
+   * Streams every change that transactions commit in the range, exactly once and in commit timestamp order. The stream
+   * never ends and has no deadline: after an outage of stores or of the scheduler, it resumes where it stopped. It
+   * fails with `too-old` if the stores have deleted changes that it has not delivered yet, because it began at an old
+   * revision or its reader was too slow. Without `since`, it starts at the time when the stream is run.
+   */
+  readonly watch: (options?: WatchOptions) => Stream.Stream<Change, KvError>
+  /** The promise-based form of `watch`. It ends with the scope. */
+  readonly openWatch: (options: WatchOptions) => Effect.Effect<NextChanges, KvError, Scope.Scope>
+  readonly openCommitFeed: OpenCommitFeed
+}
 
-const commitFeeds = new WeakMap<TxnClientService["watch"], OpenCommitFeed>()
 /**
- * Returns the function that opens the client's commit feeds, or undefined if a program has supplied its own `watch`.
+ * The key of an internal option for a watch whose `since` the client itself obtained from this database. Such a watch
+ * skips the check for a restore, and sees a later restore as ordinary changes.
  */
-export const openCommitFeedOf = ({ watch }: TxnClientService): OpenCommitFeed | undefined => commitFeeds.get(watch)
-
-/**
- * Marks watch options whose `since` the client itself obtained from this database. Such a watch skips the check for a
- * restore, and sees a later restore as ordinary changes.
- */
-export const withOwnSince = new WeakSet<WatchOptions>()
-
+export const hasOwnSince = Symbol("hasOwnSince")
 /**
  * The key of an internal option for a watch that only wakes a loop, and so needs no ordering. On TiKV, the option's
  * callback is called as soon as a commit arrives. The change itself follows with the next resolved timestamp.
@@ -63,6 +63,7 @@ export const onUnordered = Symbol("onUnordered")
  */
 export const needsKnownHistory = Symbol("needsKnownHistory")
 interface InternalOptions {
+  readonly [hasOwnSince]?: boolean
   readonly [onUnordered]?: OnUnordered
   readonly [needsKnownHistory]?: boolean
 }
@@ -75,7 +76,7 @@ export const makeWatch = Effect.fnUntraced(function* (
   clearLocks: ClearLocks,
   history: HistoryStart,
   onStart?: () => void
-): Effect.fn.Return<TxnClientService["watch"], never, Scope.Scope> {
+): Effect.fn.Return<Watches, never, Scope.Scope> {
   const { routing } = parts
   const { codec, runner, settings } = routing
   const random = yield* Random.Random
@@ -200,7 +201,7 @@ export const makeWatch = Effect.fnUntraced(function* (
       if (since !== undefined && since > now) {
         return yield* invalidArgument(`watch: revision ${since} is in the future of this cluster, which is at ${now}`)
       }
-      if (since !== undefined && !withOwnSince.has(options)) yield* history.check("watch", since, deadlineMs())
+      if (since !== undefined && !options[hasOwnSince]) yield* history.check("watch", since, deadlineMs())
       if (options.prefix !== undefined) yield* checkPrefix(range.start, now)
       return yield* Effect.acquireRelease(
         Effect.sync(() => shared.add(range, since ?? now, options[onUnordered], options[needsKnownHistory])),
@@ -235,10 +236,10 @@ export const makeWatch = Effect.fnUntraced(function* (
       })
     )
 
-  const watch: TxnClientService["watch"] = (options = {}) => Stream.unwrap(Effect.map(start(options), streamOf))
-  withPromises.set(watch, (options) =>
-    Effect.zipWith(start(options), Effect.scope, (reader, scope) => () => nextChanges(reader, scope))
-  )
-  commitFeeds.set(watch, commitFeedsOf({ ...watcherParts, monitor }, readValue))
-  return watch
+  return {
+    watch: (options = {}) => Stream.unwrap(Effect.map(start(options), streamOf)),
+    openWatch: (options) =>
+      Effect.zipWith(start(options), Effect.scope, (reader, scope) => () => nextChanges(reader, scope)),
+    openCommitFeed: commitFeedsOf({ ...watcherParts, monitor }, readValue)
+  }
 })

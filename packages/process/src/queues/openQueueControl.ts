@@ -3,7 +3,7 @@
  * queue, because none of them reads the value of a message.
  */
 
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
 import { queue, unchecked } from "@reefkv/database/internal/api"
 
@@ -12,7 +12,7 @@ import { queue, unchecked } from "@reefkv/database/internal/api"
  * transaction.
  */
 export const openQueueControl = async (
-  { isEmbedded, store }: { readonly store: ByteStore; readonly isEmbedded: boolean },
+  { isEmbedded, store }: { readonly store: Store; readonly isEmbedded: boolean },
   name: string
 ) => {
   const definition = queue(name, { value: unchecked() })

@@ -2,7 +2,7 @@
 import { checkNewDatabase, connectEndpoint, hasMarks, openLocation } from "@reefkv/backup/internal"
 import { recordsOf } from "@reefkv/backup/internal/reports"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
-import { endpointsOf, runCall, schedulers, withSecurity } from "@reefkv/client/internal"
+import { endpointsOf, runCall, withSecurity } from "@reefkv/client/internal"
 import { codeOf, errorIn } from "@reefkv/database/internal"
 import { Effect } from "effect"
 import type { checkBackup } from "./checkBackup.ts"
@@ -15,7 +15,7 @@ export const checkNewCluster = (
 ): Promise<void> => {
   const check = Effect.gen(function* () {
     // A cluster that has written to an archive needs no further connections.
-    const pd = schedulers.get(store.txnClient.watch)?.pd
+    const pd = store.txnClient.scheduler.pd
     if (pd !== undefined && (yield* hasMarks({ records: recordsOf(pd) }))) return
     const connect = connectEndpoint({ endpoints: endpointsOf(client.endpoints) ?? [] })
     const endpoint = yield* withSecurity({ ...client, onCertificateWarning: () => {} }, connect)

@@ -89,7 +89,7 @@ export const withoutBackup = async <Store extends { readonly embedded: EmbeddedS
     },
     archive: "the archive of the directory's owner"
   }
-  const { gate } = (await import("@reefkv/embedded/internal")).gateOf(store.embedded)
+  const { gate } = store.embedded
   // A directory that refuses writes leaves the cleanup of expired rows to the archive's holder, like a standby.
   const standby = hasBackupReports(directory) && { isStandby: () => gate.lacksBackup }
   return { store: { ...store, close, [Symbol.asyncDispose]: close }, backupStatus, catchUp, ...standby }

@@ -1,5 +1,5 @@
 /** One start of a simulated process, until it is killed: its database, its timers, and what it is waiting for. */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { type LocalProcess, makeKv, makePaced } from "@reefkv/client/internal"
 import { guarded, type Messages, makeClock, makeDatabase } from "@reefkv/database/internal"
 import { type Consumer, type Database, type DatabaseEvent, KvError } from "@reefkv/database/internal/api"
@@ -224,7 +224,7 @@ export class Incarnation implements Running {
     return makeSimClients({ host: this.owner.host, rpc, scheduler, hostOf, tap: moments.tapOf(this) }, options)
   }
 
-  private databaseOver(store: ByteStore, options: CommonOptions): Database {
+  private databaseOver(store: Store, options: CommonOptions): Database {
     const { host } = this.owner
     const { isExplained, jobs, plan } = this.surroundings
     const clock = makeClock(
@@ -260,7 +260,7 @@ export class Incarnation implements Running {
     )
   }
 
-  private withConflicts(store: ByteStore): ByteStore["transaction"] {
+  private withConflicts(store: Store): Store["transaction"] {
     return (body, options) => {
       if (!this.wantsConflict || typeof body !== "function") return store.transaction(body, options)
       this.wantsConflict = false

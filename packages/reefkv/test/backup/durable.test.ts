@@ -10,10 +10,9 @@ import {
   restoreIfEmpty,
   verifyArchive
 } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect, Fiber, Stream } from "effect"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { directReads, makeClients } from "../../../network-client/src/internal/index.ts"
+import { makeClients } from "../../../network-client/src/internal/index.ts"
 import {
   dayMs,
   gated,
@@ -32,7 +31,7 @@ const start = Effect.fnUntraced(function* (shared, volume?) {
   const link = { isStalled: false }
   const archive = gated(viewOf(shared), (name) => link.isStalled && name.startsWith("log/"))
   const store = volume ?? (yield* openStore())
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable: true, wasGuest: false, openFolder })
@@ -344,7 +343,7 @@ test(
     const rowsOf = (entry) => {
       const [start, end, rowPrefix] = [entry, `${entry}0`, "r"].map((key) => Buffer.from(key))
       return [{ keys: [start] }, { keys: [], page: { range: { start, end }, limit: 1, reverse: false } }]
-        .map((lookup) => db.txn.snapshot()[directReads].lookUpNow({ ...lookup, rowPrefix }))
+        .map((lookup) => db.txn.snapshot().direct.lookUpNow({ ...lookup, rowPrefix }))
         .map((found) => found && textOf(found.values.at(-1)))
     }
     db.link.isStalled = true

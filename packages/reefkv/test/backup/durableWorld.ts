@@ -1,7 +1,6 @@
 /** Durable databases on virtual time. */
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect } from "effect"
 import { dayMs, gated, openStore, viewOf } from "../writerWorld.ts"
 
@@ -15,7 +14,7 @@ export const startDurable = Effect.fnUntraced(function* (
   const link = { isStalled: false }
   const archive = gated(wrap(viewOf(shared)), (name) => link.isStalled && name.startsWith("log/"))
   const store = volume ?? (yield* openStore())
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   const openFolder = (name) => Effect.succeed(within(archive, name))
   const handover = new Handover({ gate, isDurable: true, wasGuest: false, openFolder })

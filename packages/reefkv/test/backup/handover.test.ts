@@ -11,7 +11,6 @@ import {
   restoreAt,
   restoreIfEmpty
 } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
 import {
   dayMs,
@@ -29,7 +28,7 @@ import {
 /** With `kept`, a container starts again on its volume. */
 const start = Effect.fnUntraced(function* (shared, kept?, archive = viewOf(shared)) {
   const store = kept ?? (yield* openStore())
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   const endGuard = gate.guard()
   const scope = yield* Scope.fork(yield* Effect.scope)
@@ -185,7 +184,7 @@ test(
         message: expect.stringContaining("--forget")
       })
     expect(yield* built.all).toEqual({ a: "1" })
-    gateOf(built.embedded).gate.isInHandovers = false
+    built.embedded.gate.isInHandovers = false
     yield* built.write({ seed: "1" })
     yield* (yield* start(archive, built)).stop
     expect(yield* keysAt(archive)).toEqual({ a: "1", seed: "1" })

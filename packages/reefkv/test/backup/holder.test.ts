@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Clock, Duration, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { dayMs, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
 
@@ -11,7 +10,7 @@ const start = Effect.fnUntraced(function* (
   { archive = viewOf(shared), isDurable = false, beforeRegions = Effect.void } = {}
 ) {
   const store = yield* openStore()
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   gate.guard()
   const scope = yield* Scope.fork(yield* Effect.scope)
@@ -152,7 +151,7 @@ test.each(["before", "after"])(
           done(refusal ?? { case: request.case, value: { errors: [], onePcCommitTs: 0n } })
         }
       }
-      const gated = gateOf(old.embedded).gate.wrap(store)
+      const gated = old.embedded.gate.wrap(store)
       const replies: Array<unknown> = []
       const send = (kind, value) => gated.runBatched({ case: kind, value }, 0, (one) => replies.push(one.case ?? one))
       const startVersion = yield* old.endpoint.data.timestamp

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { gateOf, open as openByteStore } from "@reefkv/embedded/internal"
+import { open as openByteStore } from "@reefkv/embedded/internal"
 import { collection, open, unchecked } from "../../src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })
@@ -32,7 +32,7 @@ const makeWorld = (options: { durable?: true; restoreIfEmpty?: true } = {}) => {
     if (!hasBackup) {
       // Release 0.13 lets a program without the option `backup` write to a durable directory.
       await using shared = await openByteStore({ directory })
-      gateOf(shared.embedded).gate.isInHandovers = false
+      shared.embedded.gate.isInHandovers = false
     }
     await work(db)
   }

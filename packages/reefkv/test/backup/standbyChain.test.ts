@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test"
 import { logName, readLogObject, readTimeline, restoreAt } from "@reefkv/backup/internal"
 import { KvError } from "@reefkv/client"
-import { gateOf } from "@reefkv/embedded/internal"
 import { composeTimestamp } from "@reefkv/wire"
 import { Duration, Effect, Fiber, Latch } from "effect"
 import { encodeLogObject } from "../../../backup/src/log/LogObject.ts"
@@ -419,7 +418,7 @@ test.each([false, true])(
       yield* until("the comparison", () => base.held.length > 0)
       yield* standby.kill
       // Release 0.13 lets a program write without the option `backup`.
-      gateOf(standby.embedded).gate.isInHandovers = false
+      standby.embedded.gate.isInHandovers = false
       if (hasUnsent) yield* standby.write({ a: "without the backup" })
       const again = yield* startLinked(archive, { isDurable: false, volume: standby })
       yield* Effect.sleep(3_000)
@@ -486,7 +485,7 @@ test.each([
     yield* until("the third step", () => steps === 3)
     yield* Effect.andThen(Effect.sleep(100), standby.kill)
     expect((yield* standby.all).counter).toBe(when === "after" ? "3" : "2")
-    gateOf(standby.embedded).gate.isInHandovers = false
+    standby.embedded.gate.isInHandovers = false
     if (hasUnsent) yield* standby.write({ counter: "without the backup" })
     const again = yield* startLinked(archive, { isDurable: false, volume: standby })
     yield* Effect.sleep(3_000)

@@ -1,7 +1,6 @@
 /** Databases with `restoreIfEmpty` on virtual time, whose requests to the archive a test can delay or fail. */
 import { ArchiveError, within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreAt, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { dayMs, namesIn, openStore, viewOf } from "../writerWorld.ts"
 
@@ -42,7 +41,7 @@ export const startLinked = Effect.fnUntraced(function* (
       )
   }
   const store = volume ?? (yield* openStore())
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   const endGuard = gate.guard()
   const scope = yield* Scope.fork(yield* Effect.scope)

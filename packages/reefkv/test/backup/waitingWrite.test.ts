@@ -5,14 +5,13 @@
 import { expect, test } from "bun:test"
 import { within } from "@reefkv/archive/internal"
 import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Fiber } from "effect"
 import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
 
 const start = Effect.fnUntraced(function* (shared, isDurable, { volume } = {}) {
   const archive = viewOf(shared)
   const store = volume ?? (yield* openStore())
-  const { gate, ungatedClients } = gateOf(store.embedded)
+  const { gate, ungatedClients } = store.embedded
   yield* restoreIfEmpty(store.endpoint, archive)
   const endGuard = gate.guard()
   yield* Effect.addFinalizer(() => Effect.sync(endGuard))
@@ -55,7 +54,7 @@ test(
       Effect.gen(function* () {
         yield* start(archive, false, { volume: store })
         // Release 0.13 lets the write commit when its backup has closed.
-        const { gate } = gateOf(store.embedded)
+        const { gate } = store.embedded
         yield* Effect.addFinalizer(() => Effect.sync(() => Object.assign(gate, { isInHandovers: false })))
         // The holder declines with a log object, which moves the standby's position.
         return yield* Effect.tap(Effect.forkChild(store.write({ b: "2" })), Effect.sleep(1_500))

@@ -1,7 +1,7 @@
 /** Runs one transaction with one accident, and judges what is visible afterwards. */
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
-import { KvError, presumeAbsenceIn } from "../../../network-client/src/internal/index.ts"
+import { KvError } from "../../../network-client/src/internal/index.ts"
 import type { BatchedRequest } from "../../../network-client/src/store/BatchLane.ts"
 import { type Accident, errorsIn, keysOf, kindOf, type Target } from "./accidents.ts"
 import { makeWorld, type Servers } from "./World.ts"
@@ -89,7 +89,7 @@ export const runCase = async (servers: Servers, way: Way, accident?: Accident, a
     isReading = false
     for (const key of locks) yield* txn.getForUpdate(key)
     if (way.limit !== undefined && runs === 1) txn.limitCommit({ timestamp: 1n, renew: renewals[way.limit] })
-    if (way.presumes && presumeAbsenceIn(txn)) txn.insert(ownKey(runs), `run ${runs}`)
+    if (way.presumes && txn.presumeAbsence() !== undefined) txn.insert(ownKey(runs), `run ${runs}`)
     for (const key of writes.length === 0 ? [] : [...writes, ownKey(runs)]) txn.put(key, `run ${runs}`)
   })
   const options = { isolation, attempts: 4 }

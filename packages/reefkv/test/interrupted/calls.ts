@@ -154,10 +154,7 @@ export const rawTransaction: Examples = {
   getForUpdate: (a) => a.getForUpdate("k"),
   lock: (a) => a.lock(["k", "l"]),
   allowTimeFor: (a) => a.allowTimeFor(1, 1),
-  limitCommit: (a) => a.limitCommit({ timestamp: 0n, renew: async () => 2n ** 63n }),
-  // These two serve `frozenView` and `unrecordedView`, and are not in the type.
-  frozen: (a) => a.frozen().release(),
-  unrecorded: (a) => a.unrecorded().release()
+  limitCommit: (a) => a.limitCommit({ timestamp: 0n, renew: async () => 2n ** 63n })
 }
 
 /** The test itself closes the database, at a random point. */

@@ -3,7 +3,6 @@
 import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { embeddedEndpoint, restoreAt } from "@reefkv/backup/internal"
 import { guardRestores, makeKv } from "@reefkv/client/internal"
-import { gateOf } from "@reefkv/embedded/internal"
 import { Effect, Random } from "effect"
 import type { Database, DatabaseTransaction } from "../../src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -64,7 +63,7 @@ export const reefSide = async (): Promise<Side & AsyncDisposable> => {
       })
       await world.run(guardRestores(store))
       const endpoint = await world.run(
-        Effect.flatMap(gateOf(store.embedded).ownClients, (own) => embeddedEndpoint(own, store.embedded))
+        Effect.flatMap(store.embedded.ownClients, (own) => embeddedEndpoint(own, store.embedded))
       )
       const { records } = endpoint
       const update: typeof records.update = (...args) => Effect.tap(records.update(...args), () => visit)

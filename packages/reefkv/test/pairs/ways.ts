@@ -83,7 +83,7 @@ const optionsOf = ({ archive }: Site): OpenOptions => ({
 const embedded = async (directory: string | undefined, isOwner: boolean, site: Site): Promise<Opened> => {
   const db = await open(directory ?? ":memory:", optionsOf(site))
   const confirm = async () => {
-    const found = embeddedOf.get(db.raw)
+    const found = embeddedOf(db)
     // Only the owner of a store can move its clock.
     same("the way", { directory: found?.directory, isOwner: found?.advanceClock(0) }, { directory, isOwner })
   }

@@ -1,7 +1,7 @@
 /** A start with `restoreIfEmpty` searches its data for unsent commits, unless it knows that there are none. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { join } from "node:path"
-import { gateOf, openStore } from "@reefkv/embedded/internal"
+import { openStore } from "@reefkv/embedded/internal"
 import { Memory } from "@reefkv/wire/internal/memory"
 import * as differences from "../../../backup/src/handover/differences.ts"
 import { openWithBackup } from "../../src/backup/openWithBackup.ts"
@@ -75,7 +75,7 @@ test("a start searches if the gate has seen only the second phase of a later com
   const directory = join(files.root, "db")
   const opening = async () => {
     const opened = await openStore({ directory })
-    gateOf(opened.embedded).gate.newestCommitTs = await opened.snapshot().timestamp()
+    opened.embedded.gate.newestCommitTs = await opened.snapshot().timestamp()
     return opened
   }
   await using store = (await start(files.root, directory, opening)).store

@@ -1,15 +1,13 @@
 /** Each kind of read is validated, by the store within one region and by the client across regions. */
 import { describe, expect, test } from "bun:test"
 import { Stream } from "effect"
-import { frozenReadsOf } from "../../../network-client/src/txn/attempt/transactionInternals.ts"
-import { directReads } from "../../../network-client/src/txn/reads/DirectReads.ts"
 import type { RecordedReads } from "../../../network-client/src/txn/reads/RecordedReads.ts"
 import { type Setting, start } from "./setting.ts"
 
 const bytes = (key: string) => new TextEncoder().encode(key)
 const range = { start: bytes("b"), end: bytes("f") }
 const scan = (options) => (t: Setting, txn) => t.run(Stream.runDrain(txn.scan({ ...range, ...options })))
-const direct = (txn) => frozenReadsOf(txn)[directReads]
+const direct = (txn) => txn.frozen().direct
 const lookUp = (lookup) => (_: Setting, txn) =>
   new Promise((done, onFail) => direct(txn).lookUpLater(lookup)(done, onFail))
 

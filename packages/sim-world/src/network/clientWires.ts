@@ -79,7 +79,9 @@ export const makeSimTxnClient = (
   options: Partial<ClientOptions>,
   api: "V1" | "DUAL" = "V1"
 ): Effect.Effect<TxnClientService, KvError, Scope.Scope> =>
-  Effect.flatMap(makeSimRouting(wires, makeStores(wires), makeKeyCodec(api, "txn"), options), makeTxnClient)
+  Effect.flatMap(makeSimRouting(wires, makeStores(wires), makeKeyCodec(api, "txn"), options), (routing) =>
+    makeTxnClient(routing, { pd: routing.pd, keyspaceId: undefined })
+  )
 
 /**
  * Creates only the routing layer, for a workload that builds transactional requests itself. The stores must have API

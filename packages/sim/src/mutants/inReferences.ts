@@ -9,14 +9,14 @@ export const inReferences: MutantsByName = {
     what: "a child is committed although its parent was deleted after the call",
     workload: "references",
     in: "checkParents",
-    from: "relyOnPresence(txn, link.key)",
+    from: "txn.relyOnPresence(link.key)",
     to: "continue"
   },
   "children-not-checked-at-commit": {
     what: "a snapshot transaction deletes a parent that has gained a child after the call",
     workload: "references",
     in: "checkChildren",
-    from: "recordedView(txn)",
-    to: "txn.constructor.viewWith(txn, txn.isolation)"
+    from: "txn.recordedView()",
+    to: "txn.frozenView()"
   }
 }

@@ -1,5 +1,5 @@
 /** A client that keeps two copies of all keys: one from a watch, and one from a commit feed, as SQL and backups do. */
-import { type CommitFeed, openCommitFeedOf } from "@reefkv/client/internal"
+import type { CommitFeed } from "@reefkv/client/internal"
 import type { ClientOptions, KvError, TxnClientService } from "@reefkv/network-client/internal"
 import { printable } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
@@ -63,7 +63,7 @@ export class FeedFollower {
   }
 
   private readonly follow = Effect.fnUntraced({ self: this }, function* (client: TxnClientService) {
-    const feed = yield* openCommitFeedOf(client)!(0n, () => {})
+    const feed = yield* client.openCommitFeed(0n, () => {})
     this.feed = feed
     for (;;) {
       feed.demand(yield* client.snapshot().timestamp)

@@ -2,7 +2,7 @@
  * Tests watches on an embedded store. This workload is separate from `watch`, which also runs in browsers, because the
  * embedded store needs Node's modules.
  */
-import { gateOf, LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded/internal"
+import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded/internal"
 import * as memoryEngine from "@reefkv/engine-memory"
 import { Host } from "@reefkv/sim-world/internal"
 import { Effect } from "effect"
@@ -23,7 +23,7 @@ export const embeddedWatch: Workload = {
     const host = new Host(world, "embedded")
     const program = Effect.flatMap(
       makeEmbeddedClient({ onClockWarning: (message) => world.log(message) }),
-      ({ embedded, txn }) => starts.startEmbedded(txn, () => gateOf(embedded).gate.guard())
+      ({ embedded, txn }) => starts.startEmbedded(txn, () => embedded.gate.guard())
     )
     host.start(Effect.provideService(program, LoadedMemoryEngine, memoryEngine), {
       onStarted: () => {},

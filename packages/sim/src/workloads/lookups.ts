@@ -3,7 +3,7 @@
  * index entry, which holds the last character of the list's key. The first read of a snapshot or transaction gets its
  * timestamp from the store.
  */
-import { directReads, frozenReadsOf, type HasDirectReads, type LookedUp, type Lookup } from "@reefkv/client/internal"
+import type { LookedUp, Lookup } from "@reefkv/client/internal"
 import type { KvError, Transaction } from "@reefkv/network-client/internal"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"
@@ -23,9 +23,8 @@ const isTransaction = (reader: Reader): reader is Transaction => "put" in reader
 
 const lookUp = (reader: Reader, lookup: Lookup): Effect.Effect<LookedUp | undefined, KvError> =>
   Effect.callback((resume) => {
-    const frozen = isTransaction(reader) ? frozenReadsOf(reader) : undefined
-    const source: Reader & HasDirectReads = frozen ?? reader
-    const send = source[directReads]?.lookUpLater(lookup)
+    const frozen = isTransaction(reader) ? reader.frozen() : undefined
+    const send = (frozen ?? reader).direct?.lookUpLater(lookup)
     frozen?.release()
     if (send === undefined) resume(Effect.undefined)
     else

@@ -6,7 +6,7 @@
  * Invariant: a written row's id is never generated later, however the load ends. The id is either covered by a reserved
  * block, or recorded by the transaction that writes the row.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { unpackKey } from "@reefkv/format/internal"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
@@ -63,7 +63,7 @@ export class LoadedIds {
   }
 
   /** Records the ids that the rows supplied themselves. Must be called in the transaction that has written the rows. */
-  async record(txn: KvTransaction, rows: ReadonlyArray<{ readonly packed: Uint8Array }>): Promise<void> {
+  async record(txn: StoreTransaction, rows: ReadonlyArray<{ readonly packed: Uint8Array }>): Promise<void> {
     const { generate, name } = this.writer.definition
     if (generate !== "serial") return
     const highest = Math.max(...rows.map(({ packed }) => idOf(packed)))

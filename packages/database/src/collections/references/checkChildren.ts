@@ -2,8 +2,7 @@
  * Checks that deleted rows have no children. It probes one key range per row and reference, and makes the commit depend
  * on that range having no live child.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
-import { recordedView } from "@reefkv/client/internal"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import {
   describeKey,
   indexOf,
@@ -35,7 +34,7 @@ const probesMax = 32
 const keysPerProbe = 4
 
 export const checkChildren = async (
-  txn: KvTransaction,
+  txn: StoreTransaction,
   target: Target,
   links: Links,
   deleted: Deleted
@@ -47,7 +46,7 @@ export const checkChildren = async (
   for (const { limit } of incoming) txn.limitCommit(limit)
   txn.allowTimeFor(keysPerProbe * parents.length * incoming.length, 0)
   const probes = parents.flatMap((packed) => incoming.map((from) => ({ packed, from })))
-  const [view, slices] = [recordedView(txn), new TimeSlices()]
+  const [view, slices] = [txn.recordedView(), new TimeSlices()]
   try {
     for (let at = 0; at < probes.length; at += probesMax) {
       if (at > 0) await slices.before(probesMax)

@@ -2,8 +2,7 @@
  * Checks that the parents of new or changed rows exist. The commit depends only on the existence of each parent, so a
  * concurrent update of a parent causes no conflict.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
-import { recordRead, relyOnPresence, unrecordedView } from "@reefkv/client/internal"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { describeKey, type KeyPart, problemOf, shown, unpackKey } from "@reefkv/format/internal"
 import { CollectionError, explainMissingRight } from "../../errors/errors.ts"
 import { type Reader, read, smallReadMax } from "../../store/read.ts"
@@ -16,20 +15,20 @@ import { refusalBetween } from "./selfRefusals.ts"
 type Links = ReadonlyArray<ParentLink>
 
 /** Rejects with the error of the first link that has no parent. */
-export const checkParents = async (txn: KvTransaction, target: Target, links: Links): Promise<void> => {
+export const checkParents = async (txn: StoreTransaction, target: Target, links: Links): Promise<void> => {
   const slices = links.length > smallReadMax ? new TimeSlices() : undefined
   if (slices !== undefined) txn.allowTimeFor(2 * links.length, 0)
-  const view = unrecordedView(txn)
+  const view = txn.unrecordedView()
   try {
     for (let at = 0; at < links.length; at += smallReadMax) {
       const page = links.slice(at, at + smallReadMax)
       if (slices !== undefined) await slices.before(page.length)
       const parents = await readParents(view, target, page)
       for (const [i, link] of page.entries()) {
-        if (canBeParent(parents[i])) relyOnPresence(txn, link.key)
+        if (canBeParent(parents[i])) txn.relyOnPresence(link.key)
         else {
           // Record the read, because a serializable transaction may catch the error and act on it.
-          recordRead(txn, link.key, parents[i])
+          txn.recordRead(link.key, parents[i])
           const fault = parents[i] === undefined ? "does not exist" : "has a ttl"
           throw refusalBetween(link.reference.parent, missingParent(target, link, fault))
         }

@@ -1,5 +1,5 @@
 /** Computes the index entries that rows would have if they were stored as the definition reads them. */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { join, type Range, type Row, rowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
 import { equalBytes, mapKey, partOfBytes } from "@reefkv/wire"
 import { CollectionError } from "../../errors/errors.ts"
@@ -19,11 +19,11 @@ export class RowsAsRead {
   readonly prefix: Uint8Array
   private readonly definition: AnyCollection
   private readonly target: Target
-  private readonly txn: KvTransaction
+  private readonly txn: StoreTransaction
   /** The values of this call's earlier corrections. They can be buffered, so that the scan does not see them. */
   private readonly claimed = new Map<string, Uint8Array>()
 
-  constructor(definition: AnyCollection, target: Target, txn: KvTransaction) {
+  constructor(definition: AnyCollection, target: Target, txn: StoreTransaction) {
     this.prefix = rowsOf(target.collection)
     this.definition = definition
     this.target = target

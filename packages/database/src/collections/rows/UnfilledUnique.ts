@@ -7,7 +7,7 @@
  * is checked against all rows, as the definition reads them.
  */
 import { hold } from "@reefkv/client"
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { defaultTimeoutMs, outsideTransaction } from "@reefkv/client/internal"
 import { join, plainNameOf, type Row } from "@reefkv/format/internal"
 import { CollectionError, KvError } from "../../errors/errors.ts"
@@ -52,7 +52,7 @@ export class UnfilledUnique {
   private readonly fill: (definition: AnyCollection) => Promise<void>
   private readonly filling = new Map<AnyCollection, Promise<void>>()
   private readonly refusals = new WeakMap<AnyCollection, { readonly error: CollectionError; untilMs: number }>()
-  private readonly aborted = new WeakMap<KvTransaction, NotFilled>()
+  private readonly aborted = new WeakMap<StoreTransaction, NotFilled>()
   private readonly waiters = new Set<AbortController>()
   private isClosed = false
 
@@ -64,7 +64,7 @@ export class UnfilledUnique {
   }
 
   /** Returns the shape for one call of the program. The backfill's own writes must use the original. */
-  guarded(definition: AnyCollection, shape: Shape, txn: KvTransaction): Shape {
+  guarded(definition: AnyCollection, shape: Shape, txn: StoreTransaction): Shape {
     const { stored, target, unfilled = [] } = shape
     const rows = new RowsAsRead(definition, target, txn)
     const checkUnfilled = async (packed: Uint8Array, previous?: Row, next?: Row): Promise<Entries> => {
@@ -109,7 +109,7 @@ export class UnfilledUnique {
   }
 
   /** Returns the error with which a write has aborted this transaction. */
-  refusalIn(txn: KvTransaction): NotFilled | undefined {
+  refusalIn(txn: StoreTransaction): NotFilled | undefined {
     return this.aborted.get(txn)
   }
 

@@ -3,7 +3,7 @@
  * While the program makes calls, a pause follows each step, so that most calls do not overlap with a step. A pause is
  * at most twice as long as its step, so the work cannot starve. Pauses affect only speed, and never results.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { programCalls } from "../../calls/programCalls.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 
@@ -50,7 +50,7 @@ export class Pacer {
     let seenCalls: number | undefined
     let busyUntilMs = Number.NEGATIVE_INFINITY
     let resumeMs = Number.NEGATIVE_INFINITY
-    const transaction: ByteStore["transaction"] = async (body, options) => {
+    const transaction: Store["transaction"] = async (body, options) => {
       const pauseMs = resumeMs - clock.nowMs()
       if (pauseMs > 0 && !this.waiting.has(collection)) {
         await clock.pause(pauseMs, signal)

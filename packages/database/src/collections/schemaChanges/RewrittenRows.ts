@@ -1,26 +1,26 @@
 /** Counts the rows that the schema changes of one database have rewritten, for `rowsChanged` of their errors. */
-import type { ByteStore, KvTransaction } from "@reefkv/client/facade"
+import type { Store, StoreTransaction } from "@reefkv/client/facade"
 import { afterRewrites } from "../../calls/rowsChanged.ts"
 
 /**
  * The number of rows that each open transaction has rewritten. One count suffices, because a transaction of a schema
  * change writes only one collection.
  */
-const uncommitted = new WeakMap<KvTransaction, { readonly collection: string; readonly count: number }>()
+const uncommitted = new WeakMap<StoreTransaction, { readonly collection: string; readonly count: number }>()
 
 /** Must be called after each write of a row. The row is counted once the transaction has committed. */
-export const onRowRewritten = (txn: KvTransaction, collection: string): void => {
+export const onRowRewritten = (txn: StoreTransaction, collection: string): void => {
   uncommitted.set(txn, { collection, count: (uncommitted.get(txn)?.count ?? 0) + 1 })
 }
 
 export class RewrittenRows {
   /** The store that counts the rewritten rows of its committed transactions. Schema changes must use this store. */
-  readonly store: ByteStore
+  readonly store: Store
   private readonly counts = new Map<string, number>()
 
-  constructor(store: ByteStore) {
-    const transaction: ByteStore["transaction"] = async (body, options) => {
-      let lastRun: KvTransaction | undefined
+  constructor(store: Store) {
+    const transaction: Store["transaction"] = async (body, options) => {
+      let lastRun: StoreTransaction | undefined
       const result = await store.transaction((txn) => {
         lastRun = txn
         return body(txn)

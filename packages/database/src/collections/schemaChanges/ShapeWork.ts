@@ -2,13 +2,13 @@
  * The context that all steps of a schema change share. A shape is the stored description of a collection, which
  * programs cache under a lease.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { later, msOf } from "@reefkv/format/internal"
 import type { Lifetime } from "../../background/Background.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export interface ShapeWork extends Lifetime {
-  readonly store: ByteStore
+  readonly store: Store
   readonly shapes: Shapes
   readonly leaseMs: number
 }

@@ -2,7 +2,7 @@
  * Sends the event `reference-not-stored` when a read uses a definition whose reference is not stored yet. The read must
  * not store the reference itself, because that could lock out the previous version of the program.
  */
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { outsideTransaction } from "@reefkv/client/internal"
 import { rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { KvError } from "../../errors/errors.ts"
@@ -16,11 +16,11 @@ import type { StoredShape } from "./storedShape.ts"
 const reportedMax = 1_024
 
 export class UnstoredReferences {
-  private readonly store: ByteStore
+  private readonly store: Store
   private readonly onEvent: OnEvent
   private readonly reported = new Set<string>()
 
-  constructor(store: ByteStore, onEvent: OnEvent) {
+  constructor(store: Store, onEvent: OnEvent) {
     this.store = store
     this.onEvent = onEvent
   }

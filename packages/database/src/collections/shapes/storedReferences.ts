@@ -2,7 +2,7 @@
  * Reads and adds the references in stored shapes. The child's shape lists its references, and the parent's shape lists
  * the names of its child collections.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { errorIn } from "../../errors/errors.ts"
 import {
   isSameReference,
@@ -62,7 +62,7 @@ export const refuseLostReferences = (shape: StoredShape, definition: AnyCollecti
  * Adds the references to the shapes of the child and its parents. If a parent has no shape yet, its shape is created.
  */
 export const addReferences = async (
-  txn: KvTransaction,
+  txn: StoreTransaction,
   definition: AnyCollection,
   references: ReadonlyArray<Reference<AnyCollection>>
 ): Promise<void> => {

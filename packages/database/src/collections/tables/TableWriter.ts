@@ -8,7 +8,7 @@
  * The steps avoid `await`. A suspended async function takes over 500 bytes, and a burst of writes would hold one for
  * each waiting call.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import type { Claim, WritePermit } from "@reefkv/client/internal"
 import { sharedRowsOf } from "@reefkv/format/internal"
 import { metered } from "../../calls/CallMeter.ts"
@@ -127,7 +127,7 @@ export class TableWriter implements RowWriter {
   private transact<A>(permit: WritePermit, body: Body<A>, isIsolated?: boolean): Promise<A> {
     const { access, definition } = this
     const { shapes } = access
-    const run = async (txn: KvTransaction): Promise<A> => {
+    const run = async (txn: StoreTransaction): Promise<A> => {
       permit.begin()
       const found = shapes.forWriteNow(definition) ?? (await shapes.forWrite(definition))
       const shape = (found.unfilled && shapes.unfilled?.guarded(definition, found, txn)) ?? found

@@ -1,5 +1,5 @@
 /** How a table writes: in new transactions of the database, or in the open transaction of the program. */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import type { Space, Start, WriteQueue } from "@reefkv/client/internal"
 import type { RowClaim } from "../lists/ListWrite.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
@@ -11,7 +11,7 @@ export interface WriteAccess extends ReadAccess {
    * Runs `body` in the open transaction, or else in a new transaction. That has snapshot isolation, or with
    * `isIsolated` the isolation of the program's transactions.
    */
-  readonly write: <A>(body: (txn: KvTransaction) => Promise<A>, isIsolated?: boolean) => Promise<A>
+  readonly write: <A>(body: (txn: StoreTransaction) => Promise<A>, isIsolated?: boolean) => Promise<A>
   /**
    * Calls `start` after the earlier writes of the claimed keys. A write must call `inOrder` before its first `await`,
    * so that writes keep the order of their calls.

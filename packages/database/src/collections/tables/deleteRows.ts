@@ -1,5 +1,5 @@
 /** `delete`, `deleteMany` and `clear`. */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { type KeyPart, type Range, rowsOf } from "@reefkv/format/internal"
 import { partOfBytes } from "@reefkv/wire"
@@ -71,7 +71,7 @@ const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Pro
 }
 
 /** Returns how many of the rows existed. */
-const deleteAll = async (txn: KvTransaction, target: Target, keys: PackedRows, isOwn: boolean): Promise<number> => {
+const deleteAll = async (txn: StoreTransaction, target: Target, keys: PackedRows, isOwn: boolean): Promise<number> => {
   let count = 0
   await writeMany(txn, target, keys, { isOwn, readsRows: true }, async (store, { packed }) => {
     if (await deleteRow(store, target, packed)) count += 1
@@ -79,7 +79,7 @@ const deleteAll = async (txn: KvTransaction, target: Target, keys: PackedRows, i
   return count
 }
 
-const clearPage = async (txn: KvTransaction, target: Target, range: Range, size: PageSize) => {
+const clearPage = async (txn: StoreTransaction, target: Target, range: Range, size: PageSize) => {
   const keyStart = rowsOf(target.collection).length
   const { rest, rows } = await viewPage(txn, range, size)
   let count = 0
@@ -94,7 +94,7 @@ const clearPage = async (txn: KvTransaction, target: Target, range: Range, size:
  * Clears rows that other rows can refer to. The whole range is deleted in one transaction, because the deletion of a
  * later row can be refused, or a later row can be the child of an earlier row.
  */
-const clearParents = async (txn: KvTransaction, target: Target, range: Range, size: PageSize, isOwn: boolean) => {
+const clearParents = async (txn: StoreTransaction, target: Target, range: Range, size: PageSize, isOwn: boolean) => {
   const keyStart = rowsOf(target.collection).length
   const keys: Array<PackedRow> = []
   let rest: Range | undefined = range

@@ -4,7 +4,7 @@
  * the queue. If the leader fails without having written anything, each follower therefore runs by itself, with its own
  * timeout.
  */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import {
   isInsideTransaction,
   type QueuePosition,
@@ -83,7 +83,7 @@ export const withGroupCommit = <A>(
 }
 
 /** Buffers a follower's writes, so that they reach the transaction only if the follower succeeds. */
-const staged = (txn: KvTransaction): { readonly store: RowStore; readonly apply: () => void } => {
+const staged = (txn: StoreTransaction): { readonly store: RowStore; readonly apply: () => void } => {
   const written = new Map<string, { readonly key: Uint8Array; readonly value?: Uint8Array }>()
   const store: RowStore = {
     inner: txn,

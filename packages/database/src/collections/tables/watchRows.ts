@@ -1,6 +1,6 @@
 /** Watches the changes of a collection's rows. */
 import { checkSignal, endedBy } from "@reefkv/client"
-import type { ByteStore } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
 import { CollectionError, tooLong } from "../../errors/errors.ts"
@@ -13,7 +13,7 @@ import { returnedValue } from "../rows/returnedValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
-  { shapes, store }: { readonly shapes: Shapes; readonly store: ByteStore },
+  { shapes, store }: { readonly shapes: Shapes; readonly store: Store },
   definition: Collection<K, I, O, F>,
   options: WatchOptions<K, GivenPrefix<K>> = {}
 ): RowWatch<K, O> => {

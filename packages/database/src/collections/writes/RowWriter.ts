@@ -1,5 +1,5 @@
 /** The helper functions that all writing methods of a table share. tables/TableWriter.ts implements them. */
-import type { KvTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client/facade"
 import type { Claim } from "@reefkv/client/internal"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import type { PackedRow } from "../rows/PackedRows.ts"
@@ -8,7 +8,7 @@ import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
 
 /** The part of a write that runs in its transaction. It runs again after a conflict. */
-export type Body<A> = (txn: KvTransaction, shape: Shape, store?: RowStore) => Promise<A>
+export type Body<A> = (txn: StoreTransaction, shape: Shape, store?: RowStore) => Promise<A>
 
 /** A "put" keeps what the schema does not know of the stored row, and a "replace" does not. */
 export type Mode = "put" | "replace" | "insert"

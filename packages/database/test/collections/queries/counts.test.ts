@@ -1,6 +1,6 @@
 /** Counts are exact, and read no rows where the keys tell the number: with a store that counts, and with one of an older release. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { directReadsOf, frozenView, makeKv } from "@reefkv/client/internal"
+import { makeKv } from "@reefkv/client/internal"
 import { expiryKey, join, packKey, rowsOf, tuplesWith } from "@reefkv/format"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"
@@ -137,7 +137,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
       const keyOf = (id) => join(rowsOf("orders"), packKey([id]))
       const snapshot = store.snapshot()
       const after = async (skipped, reverse) => {
-        const { rest } = await directReadsOf(snapshot).count(tuplesWith(rowsOf("orders")), skipped, reverse)
+        const { rest } = await snapshot.direct.count(tuplesWith(rowsOf("orders")), skipped, reverse)
         return rest && (await snapshot.scan({ ...rest, reverse, limit: 1 }).toArray())[0][0]
       }
       expect([await after(0, false), await after(40, false), await after(40, true), await after(101, false)]).toEqual([
@@ -219,8 +219,8 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
         await txn.timestamp()
         await insert([100])
         await txn.lock([join(rowsOf("orders"), packKey([100]))])
-        const view = frozenView(txn)
-        expect((await directReadsOf(view).count(range, 1_000, false)).count).toBe(101)
+        const view = txn.frozenView()
+        expect((await view.direct.count(range, 1_000, false)).count).toBe(101)
         const index = { field: "status", isUnique: false }
         expect(directFor(view, { collection: "orders", index, range, reverse: false })).toBeUndefined()
         view.release()

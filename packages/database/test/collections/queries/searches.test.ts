@@ -114,7 +114,7 @@ test("the newest rows are found without reading the others", async () => {
       scans.push(range?.limit)
       return real.scan(range)
     }
-    return { ...real, scan }
+    return { ...real, scan, direct: undefined }
   }
   await db.in(posts).putMany(Array.from({ length: 100 }, (_, id) => [[id], { user: "ada", at: day(id) }]))
   const newest = world.process({}, { snapshot }).in(posts).listBy("at", { reverse: true, limit: 2 })

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { open as openStore } from "../../../../embedded/src/clients/open.ts"
+import { openStore } from "../../../../embedded/src/clients/open.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
@@ -7,7 +7,7 @@ import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 import { realClock } from "../../../src/time/Clock.ts"
 
 test("the first writes of a collection, many at once in two processes, store its shape once", async () => {
-  const store = await openStore()
+  const store = await openStore({})
   let transactions = 0
   const transaction: typeof store.transaction = (body, options) => {
     transactions += 1
@@ -23,7 +23,7 @@ test("the first writes of a collection, many at once in two processes, store its
 })
 
 test("a collection that could not be checked is checked again", async () => {
-  const store = await openStore()
+  const store = await openStore({})
   let failures = 1
   const transaction: typeof store.transaction = (body, options) =>
     failures-- > 0 ? Promise.reject(new Error("no disk")) : store.transaction(body, options)
@@ -38,7 +38,7 @@ test("a collection that could not be checked is checked again", async () => {
 })
 
 test("a renewed limit is not that of a read which began before the commit", async () => {
-  await using store = await openStore()
+  await using store = await openStore({})
   let held = Promise.resolve()
   const snapshot = () => {
     const real = store.snapshot()

@@ -66,6 +66,6 @@ export const reservedAt = (key: Uint8Array): KvError =>
 
 /**
  * Creates the error that makes the function run again, after it inserted keys without first reading them
- * (`presumeAbsenceIn`).
+ * (`presumeAbsence`).
  */
 export const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")

@@ -17,12 +17,6 @@ import type { Counted } from "./pagedScan.ts"
 import type { Absence } from "./ReadSet.ts"
 import type { PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
 
-/** The property that holds a snapshot's DirectReads. */
-export const directReads = Symbol("directReads")
-export interface HasDirectReads {
-  readonly [directReads]?: DirectReads | undefined
-}
-
 const everywhere: Range = { start: new Uint8Array(), end: new Uint8Array() }
 
 export class DirectReads {

@@ -5,23 +5,19 @@ import { ifServed } from "../../backup/blocks.ts"
 import { keyItems, timeoutOf } from "../../contract/arguments.ts"
 import { checkedKey, toKey } from "../../contract/Bytes.ts"
 import { learnAbility } from "../../servers/abilities.ts"
-import type { TxnClientService } from "../contract/TxnClient.ts"
 import { givenTimestampOf, makeCheckGiven } from "../history/checkGiven.ts"
 import type { HistoryStart } from "../history/HistoryStart.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { plainRead } from "../requests/commands.ts"
-import { DirectReads, directReads } from "./DirectReads.ts"
+import { DirectReads } from "./DirectReads.ts"
 import { lookUpNow } from "./Lookup.ts"
 import type { ReadParts } from "./ReadParts.ts"
 import { GivenTimestamp, MomentTimestamp, ofThisMoment, ReadTimestamp } from "./ReadTimestamp.ts"
 import { RecordedReads, readSetOf } from "./RecordedReads.ts"
+import type { TxnReads } from "./Snapshot.ts"
 import { SnapshotReads } from "./SnapshotReads.ts"
 
-export const makeReads = (
-  parts: ReadParts,
-  clearLocks: ClearLocks,
-  history: HistoryStart
-): Pick<TxnClientService, "snapshot" | "newestNow" | "readBlock" | "commitTsAt"> => {
+export const makeReads = (parts: ReadParts, clearLocks: ClearLocks, history: HistoryStart): TxnReads => {
   const { routing } = parts
   const { runner, settings } = routing
   const checkGiven = makeCheckGiven(routing, history)
@@ -64,8 +60,7 @@ export const makeReads = (
           if (timestamp !== undefined && ts.held === undefined) routing.fork(Effect.ignore(ts.take))
           return reads.hold(key === undefined || key.length === 0 ? undefined : toKey(key))
         },
-        // Keep this computed property last, because V8 adds every property after a computed one with a slow call.
-        [directReads]: new DirectReads(runner, () => reads)
+        direct: new DirectReads(runner, () => reads)
       }
     },
     newestNow: (key) => {

@@ -3,16 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { getEventListeners } from "node:events"
 import { Effect, Stream } from "effect"
 import type { OpenTransaction } from "../../../src/txn/attempt/OpenTransaction.ts"
-import {
-  frozenReadsOf,
-  knownTimestampOf,
-  presumeAbsenceIn,
-  recordReadIn,
-  relyOnPresenceIn,
-  stopPresumingIn
-} from "../../../src/txn/attempt/transactionInternals.ts"
 import { holdEveryMs } from "../../../src/txn/history/Holds.ts"
-import { directReads } from "../../../src/txn/reads/DirectReads.ts"
 import { bytes, conflictOn, type Scripted, scripted, text } from "../scripted.ts"
 
 /** Runs `use` in a transaction, and reports a failed expectation. */
@@ -42,7 +33,7 @@ describe("reads", () => {
     const t = scripted()
     await inside(t, async (txn) => {
       txn.put("a", "1")
-      const frozen = frozenReadsOf(txn)
+      const frozen = txn.frozen()
       ;(await read(t, txn)).fill(0)
       expect(text(await read(t, txn))).toBe("1")
       txn.delete("a")
@@ -82,8 +73,7 @@ describe("reads", () => {
       const t = scripted()
       await inside(t, async (txn) => {
         expect(txn.held(holdEveryMs)).toBeUndefined()
-        const count = () =>
-          t.effect(frozenReadsOf(txn)[directReads].count({ start: bytes("a"), end: bytes("b") }, 9, false))
+        const count = () => t.effect(txn.frozen().direct.count({ start: bytes("a"), end: bytes("b") }, 9, false))
         await { ...reads, count }[name](t, txn)
         await t.effect(Stream.runCollect(txn.scan({ end: "b" })))
         expect([t.holds.has(txn), txn.held(holdEveryMs / 2 - 1)]).toEqual([true, undefined])
@@ -109,8 +99,8 @@ describe("reads", () => {
     const body = async (txn) => {
       await t.effect(txn.timestamp)
       txn.put("w", "1")
-      for (const key of ["p", "w"]) relyOnPresenceIn(txn, bytes(key))
-      for (const key of ["r", "w"]) recordReadIn(txn, bytes(key), undefined)
+      for (const key of ["p", "w"]) txn.relyOnPresence(bytes(key))
+      for (const key of ["r", "w"]) txn.recordRead(bytes(key), undefined)
       expect([...txn.recorded.readSet.keys.values()].map(({ key }) => text(key))).toEqual(expected)
       expect(["w", "r", "z"].map((key) => txn.canConflict(bytes(key)))).toEqual([true, expected.includes("r"), false])
     }
@@ -122,17 +112,17 @@ describe("an attempt", () => {
   test("refuses every call after its end", async () => {
     const t = scripted()
     let ended: OpenTransaction
-    let frozen: ReturnType<typeof frozenReadsOf>
+    let frozen
     await inside(t, (txn) => {
       ended = txn
-      frozen = frozenReadsOf(txn)
+      frozen = txn.frozen()
     })
     const calls = [
       ...Object.values(reads).flatMap((read) => [() => read(t, ended), () => read(t, frozen)]),
       ...["put", "insert", "delete", "limitCommit"].map((name) => async () => ended[name]("a", "1")),
       async () => ended.allowTimeFor(1, 1),
-      async () => relyOnPresenceIn(ended, bytes("a")),
-      async () => frozen[directReads].timestampNow(),
+      async () => ended.relyOnPresence(bytes("a")),
+      async () => frozen.direct.timestampNow(),
       () => t.effect(ended.lock([]))
     ]
     for (const call of calls) await expect(call()).rejects.toThrow("the transaction has ended")
@@ -169,12 +159,7 @@ describe("an attempt", () => {
       await never()
     }
     const error = await t.run(body, { timeoutMs: 100, signal: aborter.signal })
-    expect([error.reason, t.time.nowMs, signal.reason, knownTimestampOf(open)]).toEqual([
-      reason,
-      endMs,
-      error,
-      undefined
-    ])
+    expect([error.reason, t.time.nowMs, signal.reason, open.knownTimestamp]).toEqual([reason, endMs, error, undefined])
     await expect(t.effect(open.timestamp)).rejects.toBe(error)
     await t.wait(5_000)
     expect(t.storeLog()).toEqual(["pessimisticLock a", "pessimisticRollback a"])
@@ -331,7 +316,7 @@ describe("presumed absence", () => {
   test("is refused in a last attempt, in an inner transaction, and after a lock", async () => {
     const t = scripted()
     const answers = []
-    const ask = (txn) => void answers.push(presumeAbsenceIn(txn))
+    const ask = (txn) => void answers.push(txn.presumeAbsence() !== undefined)
     await inside(t, ask, { attempts: 2 })
     await inside(t, ask, { attempts: 1 })
     await inside(t, () => t.start(ask, { attempts: 2 }))
@@ -349,9 +334,10 @@ describe("presumed absence", () => {
   test("can be given up, and the function then runs again without a commit or a backoff", async () => {
     const t = scripted()
     const body = (txn) => {
-      if (!presumeAbsenceIn(txn)) return txn.put("b", "1")
+      const presumption = txn.presumeAbsence()
+      if (presumption === undefined) return txn.put("b", "1")
       txn.put("a", "1")
-      stopPresumingIn(txn)
+      presumption.stop()
     }
     await inside(t, body, { attempts: 9 })
     expect([t.storeLog(), t.time.nowMs]).toEqual([["prewrite:1pc b"], 0])

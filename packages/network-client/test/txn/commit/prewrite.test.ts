@@ -1,7 +1,6 @@
 /** What a prewrite does when the stores refuse it, and what it asks them to check. */
 import { describe, expect, test } from "bun:test"
 import { hex, kvrpcpb } from "@reefkv/wire"
-import { presumeAbsenceIn } from "../../../src/txn/attempt/transactionInternals.ts"
 import { bytes, conflictOn, failure, lockOn, long, newerTs, olderTs, refusal, scripted, writing } from "../scripted.ts"
 
 const { Op, PrewriteRequest_PessimisticAction: Action } = kvrpcpb
@@ -53,7 +52,7 @@ describe("a refusal", () => {
     t.on("prewrite", ...answers)
     const presumed = []
     const body = (txn) => {
-      presumed.push(presumeAbsenceIn(txn))
+      presumed.push(txn.presumeAbsence() !== undefined)
       txn.insert("a", "new")
     }
     expect([await t.run(body, { attempts: 2 }), presumed, t.time.nowMs]).toEqual(["committed", [true, false], 0])
@@ -65,7 +64,7 @@ describe("a refusal", () => {
     t.on("prewrite", ...Array(99).fill({ regionError: { notLeader: { regionId: 1 }, message: "" } }))
     const presumed = []
     const body = (txn) => {
-      presumed.push(presumeAbsenceIn(txn))
+      presumed.push(txn.presumeAbsence() !== undefined)
       txn.insert("a", "new")
     }
     await t.run(body, { attempts: 2, timeoutMs: 100 })
@@ -79,7 +78,7 @@ describe("a refusal", () => {
     await t.run(
       (txn) => {
         runs++
-        presumeAbsenceIn(txn)
+        txn.presumeAbsence()
         txn.insert("a", "new")
       },
       { attempts: 2 }

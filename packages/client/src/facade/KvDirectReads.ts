@@ -1,0 +1,16 @@
+/** `DirectReads` with promises instead of Effects. */
+import type { DirectReads, LookedUp, Lookup } from "@reefkv/network-client/internal"
+import type { PairPage } from "@reefkv/wire/internal"
+import type { Effect } from "effect"
+
+type Promised<Read extends "count" | "peekKeys"> = (
+  ...args: Parameters<DirectReads[Read]>
+) => Promise<Effect.Success<ReturnType<DirectReads[Read]>>>
+
+export interface KvDirectReads
+  extends Pick<DirectReads, "lookUpNow" | "mayScanNow" | "mayHaveLocked" | "relyOn" | "timestampNow"> {
+  readonly lookUpLater: (lookup: Lookup) => Promise<LookedUp | undefined> | undefined
+  readonly pages: (...args: Parameters<DirectReads["pages"]>) => AsyncIterable<PairPage>
+  readonly count: Promised<"count">
+  readonly peekKeys: Promised<"peekKeys">
+}
