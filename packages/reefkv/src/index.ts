@@ -122,7 +122,8 @@ export {
   type ValueAt,
   type ValuesOf,
   type WatchOptions,
-  type WritableList
+  type WritableList,
+  type WritableQueryList
 } from "@reefkv/database/internal/api"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
 export type { IndexFault, IndexFields, IndexReport } from "@reefkv/format/internal"

@@ -4,7 +4,13 @@
  */
 
 export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "../collections/contract/arguments.ts"
-export type { Equalities, Explanation, QueryList, QueryOptions } from "../collections/contract/find.ts"
+export type {
+  Equalities,
+  Explanation,
+  QueryList,
+  QueryOptions,
+  WritableQueryList
+} from "../collections/contract/find.ts"
 export type {
   FindOptions,
   IndexListOptions,

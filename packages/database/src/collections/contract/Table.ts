@@ -5,7 +5,7 @@ import type { Duration } from "../../time/duration.ts"
 import type { IndexName, NullIn, ValueAt } from "../definitions/IndexOn.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./arguments.ts"
-import type { Equalities, QueryList, QueryOptions } from "./find.ts"
+import type { Equalities, QueryList, QueryOptions, WritableQueryList } from "./find.ts"
 import type { FindOptions, IndexListOptions, KeyRange, List, ListOptions, WritableList } from "./List.ts"
 import type { Joined, JoinOptions, SortOptions } from "./reports.ts"
 
@@ -209,6 +209,7 @@ export interface Table<
   Unique extends IndexFields = Field,
   New = never
 > extends TableReader<Key, Output, Field, Unique> {
+  find(equals: Equalities<Output>, options?: QueryOptions<Key, Output>): WritableQueryList<Key, Input, Output>
   list(
     options?: ListOptions<Key, Output, GivenPrefix<Key>, GivenBound<Key>> & SortOptions<Key, Output>
   ): WritableList<Key, Input, Output>

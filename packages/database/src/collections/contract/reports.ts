@@ -35,7 +35,7 @@ export interface SortOptions<Key = ReadonlyArray<KeyPart>, Value = unknown> {
    * Orders the rows by these terms, and then by ascending keys: `[{ on: "priority", reverse: true }, "createdAt"]`. It applies
    * after `where`, and before `cursor`, `offset` and `limit`. Unless `find` has an index in this order, each call reads the
    * whole range, and rejects if `offset` and `limit` select more than 100,000 rows.
-   * A sorted list takes no `reverse`, and cannot update, patch or delete.
+   * A sorted list takes no `reverse`. It can update, patch and delete only if it comes from `find`.
    */
   readonly sort?: SortTerms<Key, Value> | undefined
 }

@@ -15,7 +15,7 @@ import { compareParts, type Part } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
 import { equalTo, rowTestOf } from "./conditions.ts"
 import { Positions, positionOf } from "./Positions.ts"
-import { type IndexColumn, type Order, type Source, sourceOf } from "./Source.ts"
+import { type IndexColumn, ignoresCase, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Ties } from "./Ties.ts"
 import type { Trial } from "./Trial.ts"
@@ -94,7 +94,8 @@ export class OrderedRows {
   /** Returns the source restricted to the rows that have these values in these fields. */
   narrowed(source: Source, fields: ReadonlyArray<IndexColumn>, values: ReadonlyArray<Part>): Source {
     const conditions = new Map(source.conditions)
-    for (const [at, field] of fields.entries()) conditions.set(`${field}`, equalTo(`${field}`, values[at] as Part))
+    for (const [at, field] of fields.map(String).entries())
+      conditions.set(field, equalTo(field, values[at] as Part, ignoresCase(conditions, this.terms, field)))
     return sourceOf(source.path, conditions, this.terms) as Source
   }
 

@@ -4,7 +4,7 @@ import { within } from "../keys/cursors.ts"
 import type { Keyed, Listed } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
 import type { Position } from "../reports/FirstRows.ts"
-import { compareParts, type Part, partOf } from "../reports/order.ts"
+import { compareParts, foldedPart, type Part, partOf } from "../reports/order.ts"
 import type { Term } from "../reports/terms.ts"
 import { fixedValueOf, type IndexColumn, type Order, type Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
@@ -17,7 +17,11 @@ export const positionOf = (terms: ReadonlyArray<Term>, { 0: key, 1: row, 3: part
   if (parts !== undefined || row === undefined || terms.length === 0) return { parts: parts ?? [], key }
   const value = decodeValue(row.encoded)
   const fields = typeof value === "object" && value !== null ? value : {}
-  return { parts: terms.map(({ on }) => partOf(fieldOf(fields, on as string)) ?? null), key }
+  const partFor = ({ ignoreCase, on }: Term): Part => {
+    const part = partOf(fieldOf(fields, on as string)) ?? null
+    return ignoreCase === true ? foldedPart(part) : part
+  }
+  return { parts: terms.map(partFor), key }
 }
 
 export class Positions {

@@ -102,6 +102,23 @@ export const differsInSort = (terms: ReadonlyArray<Term>, field: string): boolea
 export const fixedValueOf = (conditions: Conditions, terms: ReadonlyArray<Term>, on: unknown): Part | undefined =>
   typeof on === "string" && !differsInSort(terms, on) ? onlyValueOf(conditions.get(on)) : undefined
 
+/** Returns whether the query compares the folded values of this column, in a condition or in its sort. */
+export const ignoresCase = (conditions: Conditions, terms: ReadonlyArray<Term>, column: IndexColumn): boolean =>
+  typeof column === "string" &&
+  (conditions.get(column)?.ignoreCase === true || terms.some(({ ignoreCase, on }) => ignoreCase && on === column))
+
+/**
+ * A key always keeps its case, so it says nothing about a key field whose case the query ignores. Returns the access
+ * path as if such key parts had no field.
+ */
+const withoutFoldedKeyFields = (path: AccessPath, conditions: Conditions, terms: ReadonlyArray<Term>): AccessPath => {
+  const first = path.keyColumns.findIndex((column) => ignoresCase(conditions, terms, column))
+  if (first < 0) return path
+  const keyColumns = path.keyColumns.map((column, at) => (ignoresCase(conditions, terms, column) ? at : column))
+  if (path.name !== undefined) return { ...path, keyColumns, columns: [...path.fields, ...keyColumns] }
+  return { ...path, fields: path.fields.slice(0, first), keyColumns, columns: keyColumns, isUnique: false }
+}
+
 const orderOf = (
   path: AccessPath,
   start: number,
@@ -116,9 +133,9 @@ const orderOf = (
     !columns.includes(on as IndexColumn) && fixedValueOf(conditions, terms, on) === undefined
   let reverse: boolean | undefined
   for (let at = start; at < all.length; at++) {
-    // The order of folded values is not the order of a sort.
-    if (at < fields.length && isFoldedAt(path, at)) break
     const column = all[at] as IndexColumn
+    // Folded values have another order than exact values.
+    if (at < fields.length && isFoldedAt(path, at) !== ignoresCase(conditions, terms, column)) break
     if (isOpen(column)) {
       const wanted = terms.find(({ on }) => isOpen(on)) ?? { on: keyColumns.find(isOpen), reverse: false }
       if (wanted.on !== column || wanted.reverse === !(reverse ?? wanted.reverse)) break
@@ -136,21 +153,31 @@ const orderOf = (
 /**
  * Returns the source that an access path provides for the query, or undefined if the index is of no use. The primary
  * key always provides a source.
+ *
+ * A folded index field serves a condition that ignores case. It also narrows an exact equality, which must then be tested
+ * on each row. An exact index field serves only exact conditions.
  */
-export const sourceOf = (path: AccessPath, conditions: Conditions, terms: ReadonlyArray<Term>): Source | undefined => {
+export const sourceOf = (
+  declared: AccessPath,
+  conditions: Conditions,
+  terms: ReadonlyArray<Term>
+): Source | undefined => {
+  const path = withoutFoldedKeyFields(declared, conditions, terms)
   const { fields, name, nulls } = path
   if (!nulls && conditions.get(fields[0] as string)?.values?.has(null) === true) return undefined
   const prefix: Array<Part> = []
   let next: Condition | undefined
   for (const field of fields) {
-    const value = onlyValueOf(conditions.get(field))
+    const condition = conditions.get(field)
+    if (condition?.ignoreCase === true && !isFoldedAt(path, prefix.length)) break
+    const value = onlyValueOf(condition)
     if (value === undefined) {
-      next = conditions.get(field)
+      next = condition
       break
     }
     prefix.push(value)
   }
-  if (next?.values === undefined) next = isFoldedAt(path, prefix.length) ? undefined : next
+  if (next?.values === undefined) next = isFoldedAt(path, prefix.length) === next?.ignoreCase ? next : undefined
   else if (hasElements(next.field)) {
     const valuesPerSearch = prefix.length + 1 === fields.length ? valuesMax : 1
     if (next.values.size > overlappingSearchesMax * valuesPerSearch) next = undefined
@@ -167,7 +194,7 @@ export const sourceOf = (path: AccessPath, conditions: Conditions, terms: Readon
   const residual: Array<Condition> = []
   for (const condition of conditions.values()) {
     const at = used.indexOf(condition.field)
-    if (at < 0 || isFoldedAt(path, at)) residual.push(condition)
+    if (at < 0 || isFoldedAt(path, at) !== condition.ignoreCase) residual.push(condition)
   }
   const seeks = next?.values?.size ?? 1
   return { path, conditions, prefix, next, used, residual, seeks, isSparse: usedCount === 0 && !nulls, order }

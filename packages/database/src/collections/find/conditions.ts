@@ -4,21 +4,35 @@ import { errorIn } from "../../errors/errors.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
+import { boundTypeOf } from "../lists/checkBounds.ts"
 import type { Selection } from "../lists/selectRows.ts"
 import { type TypedField, typedField, typeOf } from "../queries/checkSearchTypes.ts"
 import type { Listed } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
-import { compareParts, detached, idOf, type Part, partOf, typeNameOf, whyUnordered } from "../reports/order.ts"
+import {
+  compareParts,
+  detached,
+  foldedPart,
+  idOf,
+  type Part,
+  partOf,
+  typeNameOf,
+  whyUnordered
+} from "../reports/order.ts"
 import { columnsMax } from "../reports/terms.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 /** The combined conditions on one field or path. */
 export interface Condition {
   readonly field: string
+  /** If true, the operands are folded, and each value of a row is folded before it is compared. */
+  readonly ignoreCase: boolean
   /** The allowed values by their `idOf`. They are all within the bounds. */
   values?: ReadonlyMap<unknown, Part>
   from?: Part
   to?: Part
+  /** The types of the bounds as the program has passed them. A part does not tell a date from a number. */
+  boundTypes?: { readonly from?: string; readonly to?: string }
   startsWith?: string
 }
 
@@ -61,10 +75,15 @@ export const isPath = (field: string): boolean =>
 export const onlyValueOf = (condition: Condition | undefined): Part | undefined =>
   condition?.values?.size === 1 ? condition.values.values().next().value : undefined
 
-export const equalTo = (field: string, part: Part): Condition => ({ field, values: new Map([[idOf([part]), part]]) })
+export const equalTo = (field: string, part: Part, ignoreCase: boolean): Condition => ({
+  field,
+  ignoreCase,
+  values: new Map([[idOf([part]), part]])
+})
 
-const allows = ({ from, startsWith, to, values }: Condition, part: Part | undefined): boolean => {
-  if (part === undefined) return false
+const allows = ({ from, ignoreCase, startsWith, to, values }: Condition, given: Part | undefined): boolean => {
+  if (given === undefined) return false
+  const part = ignoreCase ? foldedPart(given) : given
   if (values !== undefined) return values.has(idOf([part]))
   if (from !== undefined && compareParts(part, from) < 0) return false
   if (to !== undefined && (part === null || compareParts(part, to) >= 0)) return false
@@ -99,11 +118,12 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
       const remedy = typed.accepted.size > 0 ? "Convert the value first" : `Its elements are ${shown(`${field}[]`)}`
       throw wrong(`the schema has the type ${typed.stated}, got ${typeOf(value)}. ${remedy}`)
     }
-    return typeof part === "object" ? detached(part) : part
+    return typeof part === "object" ? detached(part) : condition.ignoreCase ? foldedPart(part) : part
   }
   if (operator === "from" || operator === "to") {
     if (given === null) throw wrong("a bound cannot be null. Use undefined to leave it out")
     condition[operator] = checked(given)
+    condition.boundTypes = { ...condition.boundTypes, [operator]: boundTypeOf(given) }
   } else if (operator === "startsWith") {
     if (typeof given !== "string") throw wrong(`expected a string, got ${typeNameOf(given)}`)
     condition.startsWith = checked(given) as string
@@ -122,10 +142,25 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
   }
 }
 
+/** Validates the option `ignoreCase`, and returns its fields. */
+export const foldedFieldsOf = (definition: AnyCollection, given: unknown = []): ReadonlyArray<string> => {
+  const wrong = (problem: string): Error => errorIn(definition.name, `find: ignoreCase ${problem}`)
+  if (!Array.isArray(given)) throw wrong(`must be an array of fields, such as ["name"], got ${shown(given)}`)
+  for (const field of given) {
+    if (typeof field !== "string") throw wrong(`must contain the names of fields, got ${typeNameOf(field)}`)
+    const typed = typesOf(definition, field)
+    if (typed?.accepted.has("string") !== false) continue
+    const elements = typed.accepted.size > 0 ? "" : `. Its elements are ${shown(`${field}[]`)}`
+    throw wrong(`is for strings, but the schema gives ${shown(field)} the type ${typed.stated}${elements}`)
+  }
+  return given
+}
+
 export const conditionsOf = (
   definition: AnyCollection,
   equals: unknown,
-  options: Readonly<Partial<Record<Operator, unknown>>>
+  options: Readonly<Partial<Record<Operator, unknown>>>,
+  foldedFields: ReadonlyArray<string> = []
 ): Conditions => {
   const conditions = new Map<string, Condition>()
   const add = (operator: Operator | undefined, fields: unknown): void => {
@@ -137,7 +172,7 @@ export const conditionsOf = (
     for (const field of Object.keys(fields)) {
       const given = fields[field]
       if (given === undefined && operator !== undefined) continue
-      const condition = conditions.get(field) ?? { field }
+      const condition = conditions.get(field) ?? { field, ignoreCase: foldedFields.includes(field) }
       if (conditions.set(field, condition).size > columnsMax)
         throw errorIn(definition.name, `find accepts conditions on at most ${columnsMax} fields`)
       narrow(definition, condition, operator, given)
@@ -146,6 +181,19 @@ export const conditionsOf = (
   for (const operator of operators) if (options[operator] !== undefined) add(operator, options[operator])
   add(undefined, equals)
   return conditions
+}
+
+/** Returns the name of the first condition that is present but undefined, such as `to` or `to.createdAt`. */
+export const unsetConditionIn = (
+  options: Readonly<Partial<Record<Operator | "where", unknown>>>
+): string | undefined => {
+  for (const operator of operators) {
+    if (!(operator in options)) continue
+    const fields = options[operator]
+    if (!isPlainObject(fields)) return operator
+    for (const field of Object.keys(fields)) if (fields[field] === undefined) return `${operator}.${field}`
+  }
+  return "where" in options && options.where === undefined ? "where" : undefined
 }
 
 const allowsPath = (condition: Condition, steps: ReadonlyArray<string>, parent: unknown): boolean => {

@@ -1,12 +1,21 @@
 /** Describes the plan of a `find`, and names the index that it lacks. */
-import { hasElements, shown } from "@reefkv/format/internal"
+import { hasElements, isFoldedAt, shown } from "@reefkv/format/internal"
 import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../reports/terms.ts"
 import { isPath, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
-import { accessPathOf, accessPathsOf, differsInSort, fixedValueOf, isLookup, type Source, sourceOf } from "./Source.ts"
+import {
+  accessPathOf,
+  accessPathsOf,
+  differsInSort,
+  fixedValueOf,
+  ignoresCase,
+  isLookup,
+  type Source,
+  sourceOf
+} from "./Source.ts"
 
 const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
 
@@ -69,7 +78,12 @@ export const adviceFor = (
     if (first === undefined) break
     const nulls = conditions.has(first) ? conditions.get(first)?.values?.has(null) === true : !open[0]?.reverse
     const on = fields.length === 1 ? first : fields
-    const missingIndex: IndexFields = nulls ? { on, nulls } : on
+    const folded = fields.filter((field) => ignoresCase(conditions, terms, field))
+    const options = {
+      ...(folded.length > 0 && (fields.length === 1 ? { ignoreCase: true } : { ignoreCaseIn: folded })),
+      ...(nulls && { nulls })
+    }
+    const missingIndex: IndexFields = nulls || folded.length > 0 ? { on, ...options } : on
     const better = sourceOf(accessPathOf(definition, missingIndex, false), conditions, terms)
     if (
       better === undefined ||
@@ -77,15 +91,20 @@ export const adviceFor = (
       declared.some((source) => isAsGood(source, better))
     )
       continue
-    // A list of fields can have only one index. Do not recommend replacing an index with `ignoreCase`, which other
-    // searches need.
+    // A list of fields can have only one index. Do not recommend a change of the case rules of a unique index, which
+    // would change what it refuses, or of an index with `ignoreCase`, which other searches need.
     const existing = accessPathsOf(definition).find(
       (path) => path.name !== undefined && JSON.stringify(path.fields) === JSON.stringify(fields)
     )
-    if (existing?.ignoreCase === true) continue
-    const text = nulls ? `{ on: ${indexText(fields)}, nulls: true }` : indexText(fields)
+    const foldsAlike = existing && fields.every((field, at) => isFoldedAt(existing, at) === folded.includes(field))
+    if (foldsAlike === false && (existing?.ignoreCase === true || existing?.isUnique === true)) continue
+    const optionTexts = Object.entries(options).map(
+      ([option, value]) => `${option}: ${value === true ? value : `[${listed(folded)}]`}`
+    )
+    const text = missingIndex === on ? indexText(fields) : `{ on: ${indexText(fields)}, ${optionTexts.join(", ")} }`
     const effect = better.residual.length === 0 && (keepsOrder || sorted.length === 0) ? "cover" : "help"
-    const change = existing === undefined ? `the index ${text}` : `adding nulls: true to the index ${indexText(fields)}`
+    const added = foldsAlike === true ? "nulls: true" : optionTexts.join(" and ")
+    const change = existing === undefined ? `the index ${text}` : `adding ${added} to the index ${indexText(fields)}`
     return { missingIndex, advice: `${change} of ${shown(definition.name)} would ${effect} this query` }
   }
   return none

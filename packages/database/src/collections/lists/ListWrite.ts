@@ -12,7 +12,7 @@ import { CollectionError, KvError } from "../../errors/errors.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"
-import type { Finder, Listed, Pages, Query } from "../queries/Query.ts"
+import type { Finder, Listed, Pages, WriteQuery } from "../queries/Query.ts"
 import type { NewRows } from "../writes/NewRows.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
 import type { Selection } from "./selectRows.ts"
@@ -38,7 +38,7 @@ export class ListWrite {
   readonly end: Uint8Array
   readonly holdsNoKeys = true
   private readonly writer: RowWriter
-  private readonly query: Query
+  private readonly query: WriteQuery
   private readonly where: Selection["where"]
   /**
    * The keys of rows that later writes have changed before the list took its snapshot. These rows did not match the
@@ -54,7 +54,7 @@ export class ListWrite {
   private opened: Opened | undefined
   private hasEnded = false
 
-  constructor(writer: RowWriter, query: Query, where: Selection["where"]) {
+  constructor(writer: RowWriter, query: WriteQuery, where: Selection["where"]) {
     this.start = query.rowRange.start.subarray(writer.rows.length)
     this.end = query.rowRange.end.subarray(writer.rows.length)
     this.writer = writer
@@ -129,7 +129,7 @@ export class ListWrite {
     try {
       for await (const page of pagesIn(view)) {
         for (const listed of page) {
-          finder ??= await this.query.open(view, this.query.after)
+          finder ??= await this.query.open(view)
           if (this.hasEnded || ((await finder.has(listed)) && (await this.keeps(listed)))) return this.ending.promise
         }
       }

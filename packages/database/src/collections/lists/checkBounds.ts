@@ -3,49 +3,74 @@
  * program probably intends, for example because it has the wrong type.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { decodeValue, entryStart, type Range, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
+import { decodeValue, entryStart, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"
-import { checkInPrefix } from "../keys/rowKeys.ts"
-import type { Listed } from "../queries/Query.ts"
+import { checkBoundsSet, checkInPrefix } from "../keys/rowKeys.ts"
+import type { Listed, Pages, Query, WriteQuery } from "../queries/Query.ts"
 import type { Search } from "../queries/Search.ts"
 import { searchIndex } from "../queries/searchIndex.ts"
 import { valueToStore } from "../rows/readValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
-const typeOf = (value: unknown): string =>
+export const boundTypeOf = (value: unknown): string =>
   isBytes(value) ? "bytes" : typeof value === "object" ? "Date" : typeof value
 
-const valueOf = async ({ definition }: Search, [key, row]: Listed): Promise<unknown> => {
+/** Returns the types of a field or path in a row. */
+const typesAt = async (
+  definition: AnyCollection,
+  [key, row]: Listed,
+  field: string
+): Promise<ReadonlyArray<string>> => {
+  let value: unknown
   try {
-    return await valueToStore(definition, row, key)
+    value = await valueToStore(definition, row, key)
   } catch (error) {
+    if (!(error instanceof CollectionError)) throw error
     // Fall back to the stored value, so that a row whose migration fails can still be deleted.
-    if (error instanceof CollectionError) return decodeValue(row.encoded)
-    throw error
+    value = decodeValue(row.encoded)
   }
+  return valuesAt(value, field, stepsOf(field)).map(boundTypeOf)
 }
 
-export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string, search: Search): Promise<void> => {
+export interface Bound {
+  readonly name: "from" | "to"
+  readonly field: string
+  /** The `boundTypeOf` the value that the program has passed. */
+  readonly type: string
+  /**
+   * Yields the rows with the lowest and the highest value of the field, among the selected rows or among all rows that
+   * the bound is compared with. Values sort by type first, so these two rows reveal whether there are several types.
+   */
+  readonly ends: (among: "selected" | "compared") => Pages<Listed>
+}
+
+/** Refuses a bound whose type differs from the stored values. Rows are read because a schema need not state its types. */
+export const checkBoundType = async (definition: AnyCollection, call: string, bound: Bound): Promise<void> => {
+  const { ends, field, name, type } = bound
+  const typesIn = async (pages: Pages<Listed>): Promise<ReadonlyArray<string>> => {
+    const types = new Set<string>()
+    for await (const page of pages)
+      for (const listed of page) for (const one of await typesAt(definition, listed, field)) types.add(one)
+    return [...types]
+  }
+  const selected = await typesIn(ends("selected"))
+  const types = selected.length > 0 ? selected : await typesIn(ends("compared"))
+  const other = types.find((one) => one !== type)
+  // Accept a bound that selects no rows if the field has several types, because the empty result then does not indicate
+  // a mistake.
+  if (other === undefined || (selected.length === 0 && types.length > 1)) return
+  const problem = `${name} has the type ${type}, but a row's ${field} has the type ${other}`
+  throw errorIn(definition.name, `${call}: ${problem}. Convert the bound, or select the rows with where`)
+}
+
+const checkSearch = async (shapes: Shapes, view: KvSnapshot, call: string, search: Search): Promise<void> => {
   const { all, bounds, definition, name } = search
   const { prefix = [] } = bounds
   const rangeWith = (values: ReadonlyArray<unknown>) => tuplesWith(entryStart(definition.name, name, values))
-  /**
-   * Returns the types of `field` in the first and last rows of the range. Stored rows are used because a schema need
-   * not declare its types. An index sorts by type first, so these two rows reveal whether the range has several types.
-   */
-  const typesIn = async (range: Range, field: string): Promise<ReadonlyArray<string>> => {
-    const types = new Set<string>()
-    for (const reverse of [false, true]) {
-      for await (const [first] of searchIndex(shapes, view, { ...search, all: range, range, reverse }, 1)) {
-        const value = first && (await valueOf(search, first))
-        for (const one of valuesAt(value, field, stepsOf(field))) types.add(typeOf(one))
-      }
-    }
-    return [...types]
-  }
   for (const [bound, values] of Object.entries(bounds)) {
     const unset = fieldsOf(name)[values.indexOf(undefined)]
     if (unset !== undefined)
@@ -54,16 +79,34 @@ export const checkBounds = async (shapes: Shapes, view: KvSnapshot, call: string
     checkInPrefix(definition.name, bound, rangeWith(values).start, rangeWith(prefix))
     for (const [at, field] of fieldsOf(name).slice(0, values.length).entries()) {
       if (at < prefix.length || values[at] === null) continue
-      const [before, type] = [values.slice(0, at), typeOf(values[at])]
+      const before = values.slice(0, at)
       const compared = { start: rangeWith([...before, null]).end, end: rangeWith(before).end }
-      const selected = await typesIn(within(compared, all), field)
-      const types = selected.length > 0 ? selected : await typesIn(compared, field)
-      const other = types.find((one) => one !== type)
-      // Accept a bound that selects no rows if the field has several types, because the empty result then does not
-      // indicate a mistake.
-      if (other === undefined || (selected.length === 0 && types.length > 1)) continue
-      const problem = `${bound} has the type ${type}, but a row's ${field} has the type ${other}`
-      throw errorIn(definition.name, `${call}: ${problem}. Convert the bound, or select the rows with where`)
+      const ends: Bound["ends"] = async function* (among) {
+        const range = among === "selected" ? within(compared, all) : compared
+        for (const reverse of [false, true])
+          yield* searchIndex(shapes, view, { ...search, all: range, range, reverse }, 1)
+      }
+      await checkBoundType(definition, call, { name: bound, field, type: boundTypeOf(values[at]), ends })
     }
+  }
+}
+
+/** Checks the options of `list`, `by`, `listBy` or `byAny` for a write, and returns the query of that write. */
+export const checkedForWrite = (
+  shapes: Shapes,
+  { name }: AnyCollection,
+  query: Query,
+  options: object,
+  call: string
+): WriteQuery => {
+  if (query.scope.kind === "sorted")
+    throw errorIn(name, `a list with sort cannot ${call} its rows, unless it comes from find`)
+  checkBoundsSet(name, call, options)
+  return {
+    rowRange: query.rowRange,
+    checkBounds: async (view) => {
+      for (const search of query.searches) await checkSearch(shapes, view, call, search)
+    },
+    open: (view) => query.open(view, query.after)
   }
 }

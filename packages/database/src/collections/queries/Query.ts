@@ -71,7 +71,16 @@ export interface RowQuery {
   open(view: KvSnapshot, after: Uint8Array | undefined, hasTotal?: boolean): RowFinder | Promise<RowFinder>
 }
 
-/** The query of a list that supports `update`, `patch` and `delete`. */
+/** The rows that an `update`, `patch` or `delete` of a list selects from, before `where`, `offset` and `limit`. */
+export interface WriteQuery {
+  /** The stored keys of all rows that the query can find are in this range. */
+  readonly rowRange: Range
+  /** Compares the bounds with the stored values; see checkBounds.ts. */
+  checkBounds(view: KvSnapshot): Promise<void>
+  open(view: KvSnapshot): Finder | Promise<Finder>
+}
+
+/** The query of `list`, `by`, `listBy` or `byAny`. */
 export interface Query extends RowQuery {
   /** The stored keys of all rows that the query can find are in this range. */
   readonly rowRange: Range

@@ -1,18 +1,13 @@
 /** A search by an index, with its arguments checked. */
 import type { Range } from "@reefkv/format"
 import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Ranges } from "../keys/bounds.ts"
 
-export interface Search {
+export interface Search extends Ranges {
   readonly definition: AnyCollection
   readonly name: string
-  /** The range of the value or the prefix, without `from` and `to`. */
-  readonly prefixed: Range
-  /** The range of the whole search, regardless of the cursor. */
-  readonly all: Range
   /** The part of `all` that follows the cursor. */
   readonly range: Range
-  /** The parts of `all` that the bound `to` excludes, because the rows there lack an indexed field. */
-  readonly holes: ReadonlyArray<Range>
   /**
    * The arguments that were given, out of `value`, `prefix`, `startsWith`, `from` and `to`. Each maps to its values for
    * the first fields of the index.

@@ -7,7 +7,7 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"
 import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
-import { isKeyOf, type KeyBounds, prefixRangeOf, rangeOf } from "../keys/rowKeys.ts"
+import { isKeyOf, type KeyBounds, keyRangesOf } from "../keys/rowKeys.ts"
 import { countKeys } from "./countKeys.ts"
 import type { Finder, Keyed, Query } from "./Query.ts"
 import { aliveKeys, skipKeys } from "./storedKeys.ts"
@@ -32,8 +32,7 @@ export const queryByKeys = (
   const { name: collection } = definition
   const { reverse = false } = options
   const rows = rowsOf(collection)
-  const prefixed = prefixRangeOf(definition, options)
-  const all = rangeOf(definition, options, prefixed)
+  const { all, prefixed } = keyRangesOf(definition, options)
   const scope: Scope = { kind: "keys", starts: [prefixed.start], reverse }
   const fits = (packed: Uint8Array) => isKeyOf(definition, packed) && isIn(prefixed, join(rows, packed))
   return {

@@ -1,20 +1,11 @@
 /** Checks the arguments of a search by an index. */
-import {
-  entryStart,
-  fieldCountOf,
-  indexOf,
-  optionsOfIndex,
-  plainNameOf,
-  type Range,
-  shown,
-  tuplesWith
-} from "@reefkv/format/internal"
+import { entryStart, fieldCountOf, optionsOfIndex, plainNameOf, shown } from "@reefkv/format/internal"
 import { errorIn } from "../../errors/errors.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "../definitions/indexEntries.ts"
-import { within } from "../keys/cursors.ts"
-import { checkedText, textsWith } from "../keys/rowKeys.ts"
+import { type Ranges, rangesOf } from "../keys/bounds.ts"
+import { checkedText } from "../keys/rowKeys.ts"
 import type { Search } from "./Search.ts"
 
 /**
@@ -37,7 +28,7 @@ const searchIn = (
   wanted: { readonly value: unknown } | Bounds,
   reverse: boolean
 ): Search => {
-  const { all, bounds, holes, prefixed } = rangesOf(definition.name, name, wanted)
+  const { all, bounds, holes, prefixed } = checkedBounds(definition.name, name, wanted)
   const isByValue = "value" in wanted
   const isOneValue = isByValue && hasEachField(name, wanted.value)
   return { definition, name, prefixed, all, range: all, holes, bounds, reverse, isByValue, isOneValue }
@@ -82,14 +73,15 @@ const nameAmong = (definition: AnyCollection, fields: IndexFields, kind: "index"
  */
 const quoted = (name: string): string => (name.startsWith('["') ? name : shown(name))
 
-const rangesOf = (
+/** Validates the value or the bounds, and returns them as lists of values, with their ranges. */
+const checkedBounds = (
   collection: string,
   name: string,
   wanted: { readonly value: unknown } | Bounds
-): Pick<Search, "all" | "bounds" | "holes" | "prefixed"> => {
+): Ranges & Pick<Search, "bounds"> => {
   const length = fieldCountOf(name)
   const bounds: Record<string, ReadonlyArray<unknown>> = {}
-  const startOf = (given: unknown, bound?: string): Uint8Array => {
+  const valuesOf = (given: unknown, bound: string): ReadonlyArray<unknown> => {
     const values = length === 1 ? [given] : given
     if (!Array.isArray(values) || values.length > length) {
       throw errorIn(collection, `the index of ${plainNameOf(name)} takes an array of up to ${length} values`)
@@ -100,36 +92,22 @@ const rangesOf = (
       // Require an explicit null, so that a variable that was never set does not find the rows without a value.
       if (values[0] === undefined) throw errorIn(collection, `the value is undefined; search for null to find ${rows}`)
     }
-    if (bound !== undefined) bounds[bound] = [...values]
-    return indexing({ collection }, () => entryStart(collection, name, values))
+    bounds[bound] = [...values]
+    return values
   }
-  if ("value" in wanted) {
-    const all = tuplesWith(startOf(wanted.value, "value"))
-    return { all, bounds, holes: [], prefixed: all }
+  const startOf = (values: ReadonlyArray<unknown>) =>
+    indexing({ collection }, () => entryStart(collection, name, values))
+  const given: Bounds = "value" in wanted ? {} : wanted
+  const boundOf = (bound: keyof Bounds) => (given[bound] === undefined ? undefined : valuesOf(given[bound], bound))
+  const prefix = "value" in wanted ? valuesOf(wanted.value, "value") : (boundOf("prefix") ?? [])
+  const startsWith = given.startsWith === undefined ? undefined : checkedText(collection, given.startsWith)
+  if (startsWith !== undefined) {
+    if (prefix.length === length)
+      throw errorIn(collection, `startsWith needs a field after the prefix, and ${plainNameOf(name)} has no more`)
+    bounds["startsWith"] = [...prefix, startsWith]
   }
-  const { from, prefix, startsWith, to } = wanted
-  const textRange = (): Range => {
-    const text = checkedText(collection, startsWith)
-    const before: ReadonlyArray<unknown> = Array.isArray(prefix) ? prefix : []
-    if (before.length < length) return textsWith(startOf(length === 1 ? text : [...before, text], "startsWith"))
-    throw errorIn(collection, `startsWith needs a field after the prefix, and ${plainNameOf(name)} has no more`)
-  }
-  const head = prefix === undefined ? indexOf(collection, name) : startOf(prefix, "prefix")
-  const prefixed = startsWith === undefined ? tuplesWith(head) : textRange()
-  let all = within(prefixed, {
-    start: from === undefined ? prefixed.start : startOf(from, "from"),
-    end: to === undefined ? prefixed.end : startOf(to, "to")
-  })
-  // Exclude nulls from a range with an upper bound, because as in SQL, null is not less than any value. Otherwise
-  // deleting all rows before a date would also delete the rows without a date.
-  const holes: Array<Range> = []
-  const { from: lower = [], to: upper = [] } = bounds
-  for (let at = optionsOfIndex(name).nulls ? 0 : 1; at < upper.length; at++) {
-    if (lower[at] === null || upper[at] === null || upper[at] === undefined) continue
-    const nulls = tuplesWith(entryStart(collection, name, [...upper.slice(0, at), null]))
-    // If the range starts at lower values of the earlier fields, the nulls lie in its middle and become a hole.
-    if (Buffer.compare(all.start, entryStart(collection, name, upper.slice(0, at))) < 0) holes.push(nulls)
-    else all = within(all, { start: nulls.end, end: all.end })
-  }
+  const [from, to] = [boundOf("from"), boundOf("to")]
+  const nullsFrom = to !== undefined && optionsOfIndex(name).nulls ? 0 : 1
+  const { all, holes, prefixed } = rangesOf<unknown>(startOf, { prefix, startsWith, from, to }, nullsFrom)
   return { all, bounds, holes, prefixed }
 }

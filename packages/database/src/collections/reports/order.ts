@@ -1,5 +1,5 @@
 /** Compares values in memory, with the same order and equality as an index. */
-import { type KeyPart, kindOf, problemOf } from "@reefkv/format"
+import { foldCase, type KeyPart, kindOf, problemOf } from "@reefkv/format/internal"
 import { isBytes } from "@reefkv/wire"
 
 /** The comparable form of a value. A date becomes its milliseconds, and a missing value becomes null. */
@@ -14,6 +14,9 @@ export const partOf = (value: unknown): Part | undefined => {
   if (isDate(value)) return partOf(value.getTime())
   return problemOf(value) === undefined ? (value as KeyPart) : undefined
 }
+
+/** Returns the part as a case-insensitive index stores it. Folding a folded part changes nothing. */
+export const foldedPart = (part: Part): Part => (typeof part === "string" ? foldCase(part) : part)
 
 const isDate = (value: unknown): value is Date =>
   value instanceof Date || (typeof value === "object" && value !== null && kindOf(value) === "Date")

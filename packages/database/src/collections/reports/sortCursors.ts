@@ -13,7 +13,11 @@ import type { Term } from "./terms.ts"
  * and direction, because its source text can change with each build of the program.
  */
 export const sortedScope = (collection: string, { kind, starts }: Scope, terms: ReadonlyArray<Term>): Scope => {
-  const described = terms.map(({ on, reverse }) => [typeof on === "string" ? on : null, reverse])
+  const described = terms.map(({ ignoreCase, on, reverse }) => [
+    typeof on === "string" ? on : null,
+    reverse,
+    ...(ignoreCase === true ? ["ignoreCase"] : [])
+  ])
   const sort = new TextEncoder().encode(JSON.stringify([collection, kind, described]))
   return { kind: "sorted", starts: [sort, ...starts], reverse: false }
 }

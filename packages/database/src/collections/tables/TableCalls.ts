@@ -34,8 +34,8 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
 
   constructor(access: WriteAccess, definition: Collection<K, I, O, F>) {
     const writer = new TableWriter(access, definition)
-    super(access, definition, (query, selection, options) =>
-      writesOfList(writer, writer.inSteps, query, selection, options)
+    super(access, definition, (queryFor, selection) =>
+      writesOfList(writer, writer.inSteps, queryFor, selection)
     )
     this.#writer = writer
   }

@@ -15,8 +15,9 @@ import type { IndexFields } from "../definitions/indexEntries.ts"
 import { findList } from "../find/findList.ts"
 import { packedKeyAt } from "../keys/badInput.ts"
 import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
+import { checkedForWrite } from "../lists/checkBounds.ts"
 import { listOf } from "../lists/listOf.ts"
-import { type Selection, selectionOf } from "../lists/selectRows.ts"
+import { selectionOf, type WritesOf } from "../lists/selectRows.ts"
 import { isSorted, sortedQuery } from "../lists/sortedQuery.ts"
 import { checkSearchTypes } from "../queries/checkSearchTypes.ts"
 import type { Query } from "../queries/Query.ts"
@@ -37,9 +38,6 @@ const prefixOptions = [...rangeOptions, "prefix"].sort()
 
 /** Returns the cursor for the underlying query. A sorted list passes none, because its cursor belongs to the sort. */
 const cursorIn = (options: Pick<FindOptions, "cursor">): unknown => (isSorted(options) ? undefined : options.cursor)
-
-/** Returns the writing methods of a list. */
-type WritesOf<Writes> = (query: Query, selection: Selection, options: object) => Writes
 
 /** All methods are public calls (see publicTables.ts), so the helpers have `#` names. */
 export class TableReads<K extends Key, I, O, F extends IndexFields, Writes extends object = object> {
@@ -116,8 +114,8 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
     })
   }
 
-  find(equals: Equalities<O>, options?: QueryOptions<K, O>): QueryList<K, O> {
-    return findList(this.#access, this.#definition, equals, options)
+  find(equals: Equalities<O>, options?: QueryOptions<K, O>): QueryList<K, O> & Writes {
+    return findList(this.#access, this.#definition, equals, options, this.#writesOf)
   }
 
   list(given?: ListOptions<K, O, GivenPrefix<K>, GivenBound<K>> & SortOptions<K, O>): List<K, O> & Writes {
@@ -169,7 +167,7 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
     for (const search of query.searches) checkSearchTypes(search)
     return Object.assign(
       listOf<K, O>(access, definition, query, selection),
-      this.#writesOf?.(query, selection, options)
+      this.#writesOf?.((call) => checkedForWrite(access.shapes, definition, query, options, call), selection)
     )
   }
 

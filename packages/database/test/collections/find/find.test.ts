@@ -43,11 +43,12 @@ describe("bad input", () => {
       [{}, { anyOf: { team: range(100_001) } }, '"team" in anyOf: at most 100000 values'],
       [{}, { startsWith: { name: 1 } }, '"name" in startsWith: expected a string'],
       [{}, { reverse: true }, "reverse"],
+      [{}, { ignoreCase: true }, "ignoreCase must be an array of fields"],
+      [{}, { ignoreCase: [1] }, "ignoreCase must contain the names of fields"],
       [{}, { cursor }, "the cursor belongs to another list"],
       [{}, { cursor, sort: ["team"] }, "the cursor belongs to another list"]
     ])
       expect(await thrownBy(() => table.find(equals, options))).toMatchObject(badArgument(message))
-    expect(await thrownBy(() => table.find({}).delete())).toMatchObject(badArgument("deleteMany"))
     expect(await thrownBy(() => table.find({}).explain({ total: 1 }))).toMatchObject(badArgument("total must be"))
   })
 

@@ -55,6 +55,17 @@ describe("bounds", () => {
     ["where is undefined", "list", [{ where: undefined }]],
     ["to has the type Date, but a row's user has the type string", "listBy", ["user", { to: new Date(5) }]],
     ["to has the type Date, but a row's at has the type number", "listBy", ["at", { to: new Date(5_000) }]],
+    ["to is undefined", "find", [{}, { to: undefined }]],
+    ["to.at is undefined", "find", [{ user: "a" }, { to: { at: undefined } }]],
+    ["from.at is undefined", "find", [{}, { from: { user: "a", at: undefined } }]],
+    ["optional.user is undefined", "find", [{}, { optional: { user: undefined } }]],
+    ["anyOf.user is undefined", "find", [{}, { anyOf: { user: undefined } }]],
+    ["startsWith.user is undefined", "find", [{}, { startsWith: { user: undefined } }]],
+    ["where is undefined", "find", [{}, { where: undefined }]],
+    ["to has the type Date, but a row's user has the type string", "find", [{}, { to: { user: new Date(5) } }]],
+    ["to has the type Date, but a row's at has the type number", "find", [{}, { to: { at: new Date(5_000) } }]],
+    ["to has the type bigint", "find", [{ user: "a" }, { to: { at: 5n } }]],
+    ["from has the type string", "find", [{ user: "a" }, { from: { at: "5" } }]],
     ["to has the type bigint", "listBy", ["at", { to: 5n }]],
     ["from has the type string", "listBy", [on, { prefix: ["a"], from: ["a", "5"] }]]
   ])("are refused: %s", async (message, method, args) => {
@@ -73,6 +84,21 @@ describe("bounds", () => {
     await table.put(8, { at: "never" })
     expect(await table.listBy("at", { to: 5 }).delete().catch(String)).toContain("has the type string")
     for (const count of [2, 0]) expect(await table.listBy("at", { from: 0, to: 5 }).delete()).toBe(count)
+  })
+
+  test.each([[["at", "marks[]"]], [[]]])("of find are checked alike with the indexes %j", async (index) => {
+    const table = await fill({ index })
+    await table.put(8, { at: "never", marks: ["none"] })
+    await table.put(9, { marks: [1] })
+    for (const field of ["at", "marks[]"])
+      expect(
+        await table
+          .find({}, { to: { [field]: 5 } })
+          .delete()
+          .catch(String)
+      ).toContain("has the type string")
+    for (const count of [2, 0]) expect(await table.find({}, { from: { at: 0 }, to: { at: 5 } }).delete()).toBe(count)
+    expect(await table.find({}, { from: { "marks[]": 0 }, to: { "marks[]": 5 } }).delete()).toBe(1)
   })
 
   test("can delete rows whose migration fails", async () => {
@@ -95,6 +121,7 @@ describe.each([
   ["by", (table, state) => table.by("state", state)],
   ["byAny", (table, state) => table.byAny("state", [state])],
   ["listBy", (table, state) => table.listBy("state", { startsWith: state })],
+  ["find", (table, state) => table.find({ state }, { sort: ["state"] })],
   ["list", (table, state) => table.list({ where: (order) => order.state === state })]
 ])("a slow write of %s", (_, listOf) => {
   const value = z.object({ id: z.number(), state: z.string() }).refine(async ({ state }) => {

@@ -1,0 +1,75 @@
+/** The writes of a `find` beside other writers. likeList.test.ts checks that they change the rows of a read. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
+import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+
+let world: VirtualStore
+let db: Database
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+})
+afterEach(() => world.close())
+
+describe.each([[[]], [["rank"]], [["state"]], [[["state", "rank"]]]])("with the indexes %j", (index) => {
+  const tasks = collection("tasks", { key: [Number], value: unchecked(), index })
+  const fill = async (length: number) => {
+    const table = db.in(tasks)
+    await table.putMany(Array.from({ length }, (_, id) => [id, { state: "open", rank: id }]))
+    return table
+  }
+
+  test("a row that moves ahead in the index is changed once", async () => {
+    const table = await fill(300)
+    const options = { from: { rank: 0 }, sort: ["rank"] }
+    const move = (task) => ({ ...task, rank: task.rank + 1_000 })
+    expect(await table.find({ state: "open" }, options).update(move, { batchSize: 70 })).toBe(300)
+    expect(await table.find({ state: "open" }, options).update(move)).toBe(300)
+    expect(await db.transaction((tx) => tx.in(tasks).find({ state: "open" }, options).update(move))).toBe(300)
+    expect(await table.find({}, { from: { rank: 3_000 }, to: { rank: 3_300 } }).count()).toBe(300)
+  })
+
+  test("a row that no longer matches, or has moved before the cursor, leaves its place to a later row", async () => {
+    const table = await fill(12)
+    const other = world.process().in(tasks)
+    const { cursor } = await table.find({}, { sort: ["rank"], limit: 2 }).page()
+    const interfering = collection("tasks", {
+      key: [Number],
+      index,
+      value: {
+        "~standard": {
+          version: 1,
+          vendor: "test",
+          validate: async (value) => {
+            if (value.rank === 2 && value.state === "done") {
+              await other.patch(3, { state: "closed" })
+              await other.patch(4, { rank: -1 })
+              await other.patch(5, { rank: 5.5 })
+            }
+            return { value }
+          }
+        }
+      }
+    })
+    const list = world
+      .process()
+      .in(interfering)
+      .find({ state: "open" }, { sort: ["rank"], cursor, limit: 4 })
+    expect(await list.update((task) => ({ ...task, state: "done" }), { batchSize: 1 })).toBe(4)
+    expect((await table.find({ state: "done" }).keys()).flat()).toEqual([2, 5, 6, 7])
+  })
+
+  test("where is applied before the limit, and a patch keeps the TTL", async () => {
+    const table = await fill(200)
+    await table.expire(10, "1h")
+    const options = { where: ({ rank }) => rank <= 10, sort: [{ on: "rank", reverse: true }], limit: 2 }
+    expect(await table.find({ state: "open" }, options).patch({ state: "done" })).toBe(2)
+    expect((await table.find({ state: "done" }).keys()).flat()).toEqual([9, 10])
+    expect(await table.expiresIn(10)).toBeGreaterThan(0)
+  })
+})
+
+test("a snapshot's find has no writes", async () => {
+  const tasks = collection("tasks", { key: [Number], value: unchecked() })
+  expect((await db.snapshot()).in(tasks).find({}).delete).toBeUndefined()
+})
