@@ -31,8 +31,15 @@ export const conditions = (db: Database, status: "new" | undefined): List<[numbe
   table.find({}, { startsWith: { at: "2" } })
   // @ts-expect-error: not a list
   table.find({}, { anyOf: { note: "a" } })
-  // @ts-expect-error: the list is read-only
-  table.find({}).delete()
+  // @ts-expect-error: a date has no case
+  table.find({}, { ignoreCase: ["at"] })
+  // @ts-expect-error: a misspelt field
+  table.find({}, { ignoreCase: ["nose"] })
+  // @ts-expect-error: no such status
+  table.find({}).patch({ status: "lost" })
+  // @ts-expect-error: a snapshot is read-only
+  db.snapshot().in(bookings).find({}).delete()
+  table.find({}, { ignoreCase: ["note", "status", "tags[]", "place.city"] }).update((row) => ({ ...row, note: "" }))
   return table.find(
     { note: null, "tags[]": "a", "place.city": "Oslo" },
     { optional: { status }, anyOf: { note: new Set(["a"]) }, startsWith: { status: "n" }, sort: ["at"] }
