@@ -34,9 +34,7 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
 
   constructor(access: WriteAccess, definition: Collection<K, I, O, F>) {
     const writer = new TableWriter(access, definition)
-    super(access, definition, (queryFor, selection) =>
-      writesOfList(writer, writer.inSteps, queryFor, selection)
-    )
+    super(access, definition, (queryFor, selection) => writesOfList(writer, writer.inSteps, queryFor, selection))
     this.#writer = writer
   }
 
