@@ -71,7 +71,7 @@ if (import.meta.main) {
     await worker.stop()
     for await (const { error, value } of db.in(payments).dead())
       console.log(`invoice ${value.invoice} failed: ${error}`)
-    const open = await db.in(invoices).by("status", "open").toArray()
+    const open = await db.in(invoices).find({ status: "open" }).toArray()
     console.log(`income: ${await db.total(["income"])}; open: ${open.map(([, { customer }]) => customer).join(", ")}`)
     await db.close()
   })

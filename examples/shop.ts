@@ -70,7 +70,7 @@ const respond = async (db: Database, request: IncomingMessage, response: ServerR
   } else {
     const found = await db
       .in(orders)
-      .by("customer", searchParams.get("customer") ?? "")
+      .find({ customer: searchParams.get("customer") ?? "" })
       .toArray()
     answer(
       200,

@@ -9,6 +9,7 @@ import { profileOf, type Reader, userIdOf } from "./users.ts"
 
 const pageRowsMax = 100
 const articleCount = ["articles"]
+const newestFirst = [{ on: "id", reverse: true }] as const
 
 const tagList = Article.shape.tagList.transform((names) => [...new Set(names)].sort())
 const Fields = Article.pick({ title: true, description: true, body: true })
@@ -39,7 +40,7 @@ const viewOf = async <A extends Omit<Article, "body">>(q: Reader, article: A, vi
     ...shown,
     author: await profileOf(q, authorId, viewer),
     favorited: viewer !== undefined && (await q.in(favorites).get(viewer.id, id)) !== undefined,
-    favoritesCount: await q.in(favorites).by("articleId", id).count()
+    favoritesCount: await q.in(favorites).find({ articleId: id }).count()
   }
 }
 
@@ -75,7 +76,7 @@ const search = async (q: DatabaseSnapshot, query: z.infer<typeof Search>): Promi
   const liked = fanId ? await q.in(favorites).find({ userId: fanId }).values() : undefined
   const optional = { authorId: authorId || undefined, "tagList[]": tag || undefined }
   const anyOf = { id: liked?.map(({ articleId }) => articleId) }
-  return pageOf(q.in(articles).find({}, { ...paging, optional, anyOf, sort: [{ on: "id", reverse: true }] }))
+  return pageOf(q.in(articles).find({}, { ...paging, optional, anyOf, sort: newestFirst }))
 }
 
 const countTags = async (tx: DatabaseTransaction, names: ReadonlyArray<string>, step: 1 | -1): Promise<void> => {
@@ -99,7 +100,8 @@ export const articleRoutes = (db: Database) =>
         .list({ prefix: [viewer.id] })
         .keys()
       const authorIds = followed.map(([, id]) => id)
-      const feed = q.in(articles).byAny("authorId", authorIds, { ...Paging.parse(c.req.query()), reverse: true })
+      const paging = Paging.parse(c.req.query())
+      const feed = q.in(articles).find({}, { ...paging, anyOf: { authorId: authorIds }, sort: newestFirst })
       return c.json(await listOf(q, await pageOf(feed), viewer))
     })
     .get("/articles/:slug", async (c) => {
@@ -139,8 +141,8 @@ export const articleRoutes = (db: Database) =>
         const { id, tagList } = await ownArticleAt(tx, c.req.param("slug"), signedIn(c))
         await tx.add(articleCount, -1n)
         await countTags(tx, tagList, -1)
-        await tx.in(comments).by("articleId", id).delete()
-        await tx.in(favorites).by("articleId", id).delete()
+        await tx.in(comments).find({ articleId: id }).delete()
+        await tx.in(favorites).find({ articleId: id }).delete()
         await tx.in(articles).delete(id)
       })
       return c.body(null, 204)
@@ -154,6 +156,7 @@ export const articleRoutes = (db: Database) =>
       return c.json({ article: await viewOf(db.snapshot(), article, viewer) })
     })
     .get("/tags", async (c) => {
-      const popular = await db.in(tags).listBy("uses", { reverse: true, limit: pageRowsMax }).keys()
+      const mostUsed = db.in(tags).find({}, { sort: [{ on: "uses", reverse: true }], limit: pageRowsMax })
+      const popular = await mostUsed.keys()
       return c.json({ tags: popular.flat() })
     })

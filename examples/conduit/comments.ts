@@ -22,7 +22,7 @@ export const commentRoutes = (db: Database) =>
     .get("/articles/:slug/comments", async (c) => {
       const q = db.snapshot()
       const { id } = await articleAt(q, c.req.param("slug"))
-      const found = await q.in(comments).by("articleId", id).values()
+      const found = await q.in(comments).find({ articleId: id }).values()
       return c.json({ comments: await Promise.all(found.map((comment) => viewOf(q, comment, c.var.viewer))) })
     })
     .post("/articles/:slug/comments", async (c) => {

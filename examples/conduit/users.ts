@@ -9,7 +9,7 @@ import { follows, text, User, users } from "./schema.ts"
 /** The database, a snapshot or a transaction. */
 export type Reader = Pick<DatabaseSnapshot, "in">
 
-/** The feed passes all followed users to `byAny`, which takes this many values. */
+/** Bounds the cost of the feed, which searches for the articles of each followed user. */
 const followsMax = 1_000
 
 const password = z.string().min(8).max(200)

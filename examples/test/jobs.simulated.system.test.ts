@@ -22,10 +22,10 @@ test("jobs: under faults, each invoice is paid once or is a dead letter, and the
     workers: { first: collector, second: collector },
     check: async (db, { state }) => {
       const dead = await Array.fromAsync(db.in(payments).dead(), ({ value }) => value.invoice)
-      const open = await db.in(invoices).by("status", "open").toArray()
+      const open = await db.in(invoices).find({ status: "open" }).toArray()
       expect(open.map(([[id]]) => id)).toEqual(dead.toSorted((a, b) => a - b))
 
-      const paid = await db.in(invoices).by("status", "paid").toArray()
+      const paid = await db.in(invoices).find({ status: "paid" }).toArray()
       for (const [[id], { cents }] of paid) expect(state.charges.get(`invoice ${id}`)).toBe(cents)
       expect(await db.total(["income"])).toBe(BigInt(paid.reduce((sum, [, { cents }]) => sum + cents, 0)))
       expect(await db.total(["invoices"])).toBe(BigInt(open.length + paid.length))

@@ -35,7 +35,7 @@ test("shop: with crashes and lost answers, each cup and packet is sold once, and
       expect(sold("tea") + tea.stock).toBe(10)
       expect(state.page).toEqual({ cup: 0, tea: tea.stock })
 
-      const ofAda = await db.in(orders).by("customer", "ada").toArray()
+      const ofAda = await db.in(orders).find({ customer: "ada" }).toArray()
       expect(ofAda).toEqual(all.filter(([, one]) => one.customer === "ada"))
     }
   })

@@ -21,7 +21,7 @@ const exampleCounts = {
   [guide("collections")]: 9,
   [guide("deploys")]: 1,
   [guide("effect")]: 4,
-  [guide("expiry")]: 1,
+  [guide("expiry")]: 2,
   [guide("from-sql")]: 6,
   [guide("jobs")]: 5,
   [guide("live")]: 2,

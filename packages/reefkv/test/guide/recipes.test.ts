@@ -46,3 +46,28 @@ test("a dropped unique constraint comes back once the duplicates are gone", asyn
       .catch((error) => error.reason)
   ).toBe("taken")
 })
+
+test("retention keeps rows without a date, and only deleted rows leave gaps in serial ids", async () => {
+  const value = z.object({ id: z.int(), name: z.string(), createdAt: z.date().optional() })
+  const events = collection("events", {
+    key: [Number],
+    keyFields: ["id"],
+    generate: "serial",
+    value,
+    index: ["createdAt"],
+    unique: ["name"]
+  })
+  await using db = await open()
+  const table = db.in(events)
+  await table.createMany([{ name: "undated" }, { name: "old", createdAt: new Date(1) }])
+  expect(await table.find({}, { to: { createdAt: new Date(2) } }).delete()).toBe(1)
+  await expect(table.create({ name: "undated" })).rejects.toMatchObject({ reason: "taken" })
+  const rolledBack = db.transaction(async (tx) => {
+    await tx.in(events).create({ name: "lost" })
+    throw new Error("roll back")
+  })
+  await expect(rolledBack).rejects.toThrow("roll back")
+  expect((await table.create({ name: "new" })).id).toBe(3)
+  await table.find({}).delete()
+  expect((await table.create({ name: "newer" })).id).toBe(4)
+})
