@@ -4,7 +4,6 @@
  * /metrics, tests and the simulator read the same counts.
  */
 import type { StoreState } from "../state/StoreState.ts"
-import { isLogGcDeferred } from "./tick.ts"
 
 export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
   const counts = {
@@ -20,9 +19,7 @@ export const pendingOf = (store: StoreState): ReadonlyMap<string, number> => {
     peersToDestroy: store.logDestroys.length,
     damageToRecord: store.damageDue.length,
     commitNotices: store.commitsDue.size,
-    // Truncations that are deliberately deferred are not counted. With consistency checks running, some truncation is
-    // nearly always deferred, so the count would never reach 0 and a real leak would go unnoticed.
-    truncations: store.logGcDue.size > 0 && isLogGcDeferred(store) ? 0 : store.logGcDue.size,
+    truncations: store.logGcDue.size,
     hashes: store.hashesDue.length,
     views: store.viewsToClose.length,
     recoveries: store.recoveriesDue.length,

@@ -61,8 +61,7 @@ export const onTick = (store: StoreState): void => {
   tickSlowMeasure(store)
   tickHealth(store)
   announceStop(store)
-  if (logGc && store.logGcDue.size > 0) store.logGcRounds++
-  if (store.logGcRounds > 0) submitLogGc(store)
+  if (logGc && store.logGcDue.size > 0) submitLogGc(store)
   if (isDue(store.nextStoreHeartbeatMs, nowMs)) {
     store.nextStoreHeartbeatMs = nowMs + config.storeHeartbeatIntervalMs
     onStoreHeartbeatDue(store)
@@ -222,20 +221,11 @@ const compactIfWorth = (store: StoreState, peer: Peer): void => {
   proposeCompactLog(store, peer, index, store.nowMs + config.requestTimeoutMs, () => {})
 }
 
-/** The maximum number of log GC intervals for which truncations wait, if the engine prefers to sync later. */
-const logGcRoundsMax = 60
-
-/** True while truncations are deliberately deferred. The delay is bounded, because the log must not grow forever. */
-export const isLogGcDeferred = (store: StoreState): boolean =>
-  store.logGcRounds < logGcRoundsMax && store.engine.prefersLaterSync?.() === true
-
 /**
  * Submits one truncation task for all regions that have applied a compaction since the last task. They are batched
  * because the worker syncs the engine once per task.
  */
 const submitLogGc = (store: StoreState): void => {
-  if (isLogGcDeferred(store)) return
-  store.logGcRounds = 0
   const tasks = [...store.logGcDue].map(([regionId, mark]): LogGcTask => ({ regionId, mark }))
   store.logGcDue.clear()
   store.offLoop(store.services.workers.logGc, tasks, (answer) => {
