@@ -187,7 +187,6 @@ const heartbeat: Message = {
   commitTerm: 0,
   entries: [],
   snapshot: undefined,
-  requestSnapshot: 0,
   reject: false,
   rejectHint: 0,
   context: new Uint8Array(0)

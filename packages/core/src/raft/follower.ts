@@ -20,9 +20,9 @@ export function stepFollower(raft: Raft, role: Follower, m: Message): StepRefusa
       role.electionElapsed = 0
       role.lostTimeout = 0
       raft.renewVotePromise()
-      if (m.type === MessageType.append) return onAppend(raft, role, m)
-      if (m.type === MessageType.heartbeat) onHeartbeat(raft, role, m)
-      else onSnapshot(raft, role, m)
+      if (m.type === MessageType.append) return onAppend(raft, m)
+      if (m.type === MessageType.heartbeat) onHeartbeat(raft, m)
+      else onSnapshot(raft, m)
       return undefined
     case MessageType.timeoutNow:
       onTimeoutNow(raft, role, m)
@@ -40,12 +40,8 @@ export function stepFollower(raft: Raft, role: Follower, m: Message): StepRefusa
 }
 
 /** Raft 5.3, receiver's side of AppendEntries. */
-function onAppend(raft: Raft, role: Follower, m: Message): StepRefusal | undefined {
+function onAppend(raft: Raft, m: Message): StepRefusal | undefined {
   const { log } = raft
-  if (role.requestedSnapshot !== 0) {
-    sendSnapshotRequest(raft, role)
-    return undefined
-  }
   // An old message, whose first entries are committed here. Answer with the commit index, so that the leader catches up.
   if (m.index < log.committed) {
     if (contradictsCommitted(raft, m)) return "conflictsWithCommitted"
@@ -90,7 +86,7 @@ function contradictsCommitted({ log }: Raft, m: Message): boolean {
   return typeof committedTerm === "number" && (last?.term ?? m.logTerm) > committedTerm
 }
 
-function onHeartbeat(raft: Raft, role: Follower, m: Message): void {
+function onHeartbeat(raft: Raft, m: Message): void {
   // `m.commit` is at most the index up to which the logs matched. This log may be shorter now, if a crash cut off its end.
   raft.log.commitTo(Math.min(m.commit, raft.log.lastIndex))
   raft.promises.onHeartbeat(raft.term, decodeRound(m.context), m.commit)
@@ -105,35 +101,29 @@ function onHeartbeat(raft: Raft, role: Follower, m: Message): void {
     commitTerm: 0,
     entries: noEntries,
     snapshot: undefined,
-    requestSnapshot: 0,
     reject: false,
     rejectHint: 0,
     context: m.context
   })
-  if (role.requestedSnapshot !== 0) sendSnapshotRequest(raft, role)
 }
 
-function onSnapshot(raft: Raft, role: Follower, m: Message): void {
+function onSnapshot(raft: Raft, m: Message): void {
   const snapshot = m.snapshot!
   const { log } = raft
   const { index, term, confState } = snapshot.metadata
-  const requested = role.requestedSnapshot !== 0 && index >= role.requestedSnapshot
-  if (!requested) {
-    if (index <= log.committed) {
-      respondAppend(raft, m.from, log.committed)
-      return
-    }
-    if (log.matchTerm(index, term)) {
-      // The log holds the snapshot's last entry, so it matches up to there: no snapshot is needed.
-      log.commitTo(index)
-      respondAppend(raft, m.from, log.committed)
-      return
-    }
+  if (index <= log.committed) {
+    respondAppend(raft, m.from, log.committed)
+    return
+  }
+  if (log.matchTerm(index, term)) {
+    // The log holds the snapshot's last entry, so it matches up to there: no snapshot is needed.
+    log.commitTo(index)
+    respondAppend(raft, m.from, log.committed)
+    return
   }
   // Ignore an unusable snapshot without answering. After a rejection the leader would resend the snapshot at once,
   // whereas without an answer it waits for a heartbeat response.
   if (!isUsable(confState, raft.id)) return
-  role.requestedSnapshot = 0
   log.restore(snapshot)
   respondAppend(raft, m.from, log.lastIndex)
 }
@@ -162,32 +152,6 @@ function onTimeoutNow(raft: Raft, role: Follower, m: Message): void {
   hupForTransfer(raft, { awaitedId: isOvertaken === "unknown" ? m.from : 0 })
 }
 
-/**
- * Asks the leader for a snapshot that covers this whole log, because an older snapshot would drop acknowledged entries.
- * Returns false without asking if the last entry is from an earlier term. Such an entry may never be committed, so no
- * snapshot would ever cover it.
- */
-export function requestSnapshot(raft: Raft, role: Follower): boolean {
-  if (role.leader === 0 || raft.log.pendingSnapshot !== undefined || raft.log.lastTerm !== raft.term) return false
-  role.requestedSnapshot = raft.log.lastIndex
-  sendSnapshotRequest(raft, role)
-  return true
-}
-
-function sendSnapshotRequest(raft: Raft, role: Follower): void {
-  raft.send(
-    makeMessage({
-      type: MessageType.appendResponse,
-      to: role.leader,
-      from: raft.id,
-      index: raft.log.committed,
-      reject: true,
-      rejectHint: raft.log.lastIndex,
-      requestSnapshot: role.requestedSnapshot
-    })
-  )
-}
-
 /** Forwards a read of this peer to the leader; false if the leader is unknown. */
 export function forwardRead(raft: Raft, role: Follower, context: Uint8Array): boolean {
   if (role.leader === 0) return false
@@ -208,7 +172,6 @@ function respondAppend(raft: Raft, to: number, index: number): void {
     commitTerm: 0,
     entries: noEntries,
     snapshot: undefined,
-    requestSnapshot: 0,
     reject: false,
     rejectHint: 0,
     context: emptyBytes

@@ -24,7 +24,6 @@ export function broadcastHeartbeat(raft: Raft, role: Leader): void {
       commitTerm: 0,
       entries: noEntries,
       snapshot: undefined,
-      requestSnapshot: 0,
       reject: false,
       rejectHint: 0,
       context

@@ -57,8 +57,6 @@ export interface Message {
   /** Entries of an append. In read index messages one entry, whose data is the caller's context. */
   readonly entries: ReadonlyArray<Entry>
   readonly snapshot: Snapshot | undefined
-  /** The follower asks for a snapshot at or above this index; 0 if it does not. */
-  readonly requestSnapshot: number
   readonly reject: boolean
   /** Rejected append: the last entry of the follower that may match the leader's log. */
   readonly rejectHint: number
@@ -79,7 +77,6 @@ export function makeMessage(fields: Partial<Message> & Pick<Message, "type" | "t
     commitTerm: fields.commitTerm ?? 0,
     entries: fields.entries ?? noEntries,
     snapshot: fields.snapshot,
-    requestSnapshot: fields.requestSnapshot ?? 0,
     reject: fields.reject ?? false,
     rejectHint: fields.rejectHint ?? 0,
     context: fields.context ?? emptyBytes

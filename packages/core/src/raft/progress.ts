@@ -40,8 +40,6 @@ export class Progress {
    * Otherwise 0.
    */
   arrivedSnapshot = 0
-  /** The member asked for a snapshot at or above this index; 0 if it did not. */
-  requestedSnapshot = 0
   /** True if a message of this member was received since the last quorum check. */
   recentActive: boolean
   isLearner: boolean
@@ -84,7 +82,6 @@ export class Progress {
   becomeSnapshot(snapshotIndex: number): void {
     this.enter("snapshot")
     this.pendingSnapshot = snapshotIndex
-    this.requestedSnapshot = 0
     this.next = snapshotIndex + 1
     this.sentCommit = snapshotIndex
   }

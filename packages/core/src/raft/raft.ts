@@ -305,8 +305,7 @@ export class Raft {
       leader,
       electionElapsed: 0,
       electionTimeout,
-      lostTimeout: 0,
-      requestedSnapshot: 0
+      lostTimeout: 0
     }
   }
 

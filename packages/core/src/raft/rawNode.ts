@@ -11,7 +11,7 @@
 import { fail } from "./assert.ts"
 import { countDurableVote, hup } from "./candidate.ts"
 import { checkConfig } from "./checkConfig.ts"
-import { forwardRead, requestSnapshot } from "./follower.ts"
+import { forwardRead } from "./follower.ts"
 import { flushLeader } from "./leader.ts"
 import { leaseBasis, proposeRead, quorumAckedAt } from "./leaderReads.ts"
 import { normalizeConfState } from "./membership.ts"
@@ -205,12 +205,6 @@ export class RawNode {
   ping(): void {
     const role = this.raft.role
     if (role.kind === "leader") role.heartbeatDue = true
-  }
-
-  /** Asks the leader for a snapshot even if the log is complete, for a state machine that lost its data. */
-  requestSnapshot(): boolean {
-    const role = this.raft.role
-    return role.kind === "follower" && requestSnapshot(this.raft, role)
   }
 
   /** Sends the commit index to the followers that do not have it yet. Only needed with `skipBroadcastCommit`. */

@@ -34,21 +34,10 @@ export function onAppendAccepted(raft: Raft, role: Leader, pr: Progress, index: 
 }
 
 export function onAppendRefused(raft: Raft, role: Leader, pr: Progress, m: Message): void {
-  if (m.requestSnapshot !== 0) {
-    onSnapshotRequested(role, pr, m.requestSnapshot)
-    return
-  }
   // The follower's hint is its last entry that may match, judging by terms. This log may rule out more entries.
   const hint = m.logTerm > 0 ? raft.log.findConflictByTerm(m.rejectHint, m.logTerm).index : m.rejectHint
   if (!pr.maybeDecreaseTo(m.index, hint)) return
   if (pr.state === "replicate") pr.becomeProbe()
-  markDue(role, pr, "evenEmpty")
-}
-
-function onSnapshotRequested(role: Leader, pr: Progress, index: number): void {
-  if (pr.state === "snapshot") return
-  pr.becomeProbe()
-  pr.requestedSnapshot = index
   markDue(role, pr, "evenEmpty")
 }
 
@@ -127,7 +116,6 @@ export function flushAppends(raft: Raft, role: Leader): void {
 function maybeSendAppend(raft: Raft, pr: Progress, evenEmpty: boolean): boolean {
   if (pr.isPaused) return false
   const { log } = raft
-  if (pr.requestedSnapshot !== 0) return sendSnapshot(raft, pr)
   const prevIndex = pr.next - 1
   let entries: ReadonlyArray<Entry> = noEntries
   if (pr.next <= log.lastIndex && !(pr.state === "replicate" && pr.inflights.isFull())) {
@@ -151,7 +139,6 @@ function maybeSendAppend(raft: Raft, pr: Progress, evenEmpty: boolean): boolean 
     commitTerm: 0,
     entries,
     snapshot: undefined,
-    requestSnapshot: 0,
     reject: false,
     rejectHint: 0,
     context: emptyBytes
@@ -166,10 +153,10 @@ function maybeSendAppend(raft: Raft, pr: Progress, evenEmpty: boolean): boolean 
 function sendSnapshot(raft: Raft, pr: Progress): boolean {
   // Do not make a snapshot for a peer that does not answer.
   if (!pr.recentActive) return false
-  const snapshot = raft.storage.snapshot(pr.requestedSnapshot, pr.id)
+  const snapshot = raft.storage.snapshot(pr.id)
   if (snapshot === "temporarilyUnavailable") return false
   const { index } = snapshot.metadata
-  if (index === 0 || index < pr.requestedSnapshot) fail(`storage made a snapshot at ${index} for peer ${pr.id}`)
+  if (index === 0) fail(`storage made a snapshot at ${index} for peer ${pr.id}`)
   raft.send(makeMessage({ type: MessageType.snapshot, to: pr.id, from: raft.id, snapshot }))
   pr.becomeSnapshot(index)
   return true

@@ -80,7 +80,7 @@ const resumeLeader = (raft: Raft, last: number, round: number, readsElsewhere: b
 export const isQuiet = (raft: Raft): boolean => {
   const { log, role } = raft
   if (!log.isSettled || !raft.isDurable) return false
-  if (role.kind === "follower") return role.leader !== 0 && role.requestedSnapshot === 0
+  if (role.kind === "follower") return role.leader !== 0
   return role.kind === "leader" && isQuietLeader(role, log.lastIndex)
 }
 
@@ -100,6 +100,5 @@ const isQuietLeader = (role: Leader, last: number): boolean =>
       pr.inflights.count === 0 &&
       pr.sentCommit === last &&
       pr.ackedRound === role.reads.round &&
-      pr.arrivedSnapshot === 0 &&
-      pr.requestedSnapshot === 0
+      pr.arrivedSnapshot === 0
   )

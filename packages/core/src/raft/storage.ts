@@ -20,8 +20,8 @@ export interface Storage {
    */
   entries(from: number, to: number, maxBytes: number): ReadonlyArray<Entry> | "compacted" | "unavailable"
   /**
-   * A snapshot at or above `requestIndex` for peer `to`. Returns `temporarilyUnavailable` while the snapshot is generated,
+   * A snapshot for peer `to`. Returns `temporarilyUnavailable` while the snapshot is generated,
    * and starts that if need be; Raft calls again when the next append to that peer is due.
    */
-  snapshot(requestIndex: number, to: number): Snapshot | "temporarilyUnavailable"
+  snapshot(to: number): Snapshot | "temporarilyUnavailable"
 }

@@ -46,7 +46,6 @@ const message: fc.Arbitrary<Message> = fc.record({
     }),
     { nil: undefined }
   ),
-  requestSnapshot: fc.constantFrom(0, 0, 0, 1, 5),
   reject: fc.boolean(),
   rejectHint: small,
   context: bytes
@@ -103,7 +102,6 @@ const starts: ReadonlyArray<readonly [string, () => Peer]> = [
         commitTerm: 0,
         entries: [],
         snapshot: { metadata: { index: 5, term: 1, confState: confStateOf([1, 2, 3]) }, data: noEntriesApplied },
-        requestSnapshot: 0,
         reject: false,
         rejectHint: 0,
         context: new Uint8Array(0)

@@ -330,7 +330,6 @@ const templateAppend = {
   commitTerm: 0,
   entries: [],
   snapshot: undefined,
-  requestSnapshot: 0,
   reject: false,
   rejectHint: 0,
   context: new Uint8Array(0)

@@ -153,7 +153,6 @@ describe("5.3: log replication", () => {
         commitTerm: 0,
         entries: entriesOf(terms, index + 1),
         snapshot: undefined,
-        requestSnapshot: 0,
         reject: false,
         rejectHint: 0,
         context: bytes("")

@@ -564,7 +564,6 @@ const blank = {
   commitTerm: 0,
   entries: entriesOf([]),
   snapshot: undefined,
-  requestSnapshot: 0,
   reject: false,
   rejectHint: 0,
   context: bytes("")

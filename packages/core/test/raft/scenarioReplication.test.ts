@@ -133,7 +133,6 @@ test("OldMessages2AB: an append of a stale leader is ignored", () => {
     commitTerm: 0,
     entries: entriesOf([2], 3),
     snapshot: undefined,
-    requestSnapshot: 0,
     reject: false,
     rejectHint: 0,
     context: bytes("")
@@ -511,7 +510,6 @@ const blankVote = {
   commitTerm: 0,
   entries: entriesOf([]),
   snapshot: undefined,
-  requestSnapshot: 0,
   reject: false,
   rejectHint: 0,
   context: bytes("")

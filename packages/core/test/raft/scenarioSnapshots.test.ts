@@ -229,51 +229,6 @@ describe("the state of a snapshot that was sent", () => {
   })
 })
 
-describe("a snapshot requested by the follower", () => {
-  test("RequestSnapshot: the leader sends one although the follower's log is complete", () => {
-    const c = Cluster.of(2)
-    c.campaign(1)
-    for (const data of ["a", "b"]) c.propose(1, data)
-    c.peer(2).applied = []
-    expect(c.node(2).requestSnapshot()).toBe(true)
-    c.settle()
-    expect(c.peer(2).snapshotsInstalled).toEqual([])
-    c.peer(1).storage.offered = c.peer(1).makeSnapshot()
-    c.beat(1)
-    expect(c.peer(2).snapshotsInstalled.map((s) => s.metadata.index)).toEqual([3])
-    c.propose(1, "c")
-    expect(c.peer(2).appliedData).toEqual(["a", "b", "c"])
-  })
-
-  test("RequestSnapshot: no request while the last entry is of an earlier term", () => {
-    const p = solo({ terms: [1, 1] })
-    // The last entry is of an earlier term, so it may never be committed.
-    tell(p, MessageType.heartbeat, 2, { term: 2 })
-    expect(p.node.requestSnapshot()).toBe(false)
-    expect(solo().node.requestSnapshot()).toBe(false)
-  })
-
-  test("RequestSnapshot: appends are rejected until it arrives, and a snapshot that is too old is not installed", () => {
-    const p = solo()
-    tell(p, MessageType.append, 2, { term: 1, entries: entriesOf([1, 1, 1]), commit: 1 })
-    expect(p.node.requestSnapshot()).toBe(true)
-    expect(sent(p).map((m) => [nameOf(m), m.reject, m.requestSnapshot])).toEqual([["appendResponse", true, 3]])
-    const out = tell(p, MessageType.append, 2, { index: 3, logTerm: 1, entries: entriesOf([1], 4) })
-    expect([out.map((m) => m.requestSnapshot), p.node.lastIndex]).toEqual([[3], 3])
-    tell(p, MessageType.snapshot, 2, { snapshot: snapshotAt(2, 1) })
-    expect(p.snapshotsInstalled).toEqual([])
-    tell(p, MessageType.snapshot, 2, { snapshot: snapshotAt(3, 1) })
-    expect(p.snapshotsInstalled.map((s) => s.metadata.index)).toEqual([3])
-  })
-})
-
-test("a repeated request does not send a second snapshot before the first is reported", () => {
-  const p = compactedLeader()
-  const request = { index: 5, reject: true, rejectHint: 5, requestSnapshot: 5 }
-  expect(tell(p, MessageType.appendResponse, 2, request).map(nameOf)).toEqual(["snapshot"])
-  expect(tell(p, MessageType.appendResponse, 2, request)).toEqual([])
-})
-
 test("a snapshot message is not dropped when the queue of messages is full", () => {
   const p = solo({ maxPendingMessages: 1 })
   lead(p)
@@ -358,7 +313,6 @@ const blank = {
   commitTerm: 0,
   entries: entriesOf([]),
   snapshot: snapshotAt(1, 1) as Snapshot | undefined,
-  requestSnapshot: 0,
   reject: false,
   rejectHint: 0,
   context: bytes("")

@@ -37,7 +37,6 @@ const someMessage: fc.Arbitrary<Message> = fc.record({
     }),
     { nil: undefined }
   ),
-  requestSnapshot: someNumber,
   reject: fc.boolean(),
   rejectHint: someNumber,
   context: someBytes

@@ -54,7 +54,7 @@ export const toEraft = (message: Message): eraftpb.Message => ({
   entries: message.entries.length === 0 ? noEraftEntries : message.entries.map(toEraftEntry),
   commit: message.commit,
   snapshot: message.snapshot === undefined ? undefined : toEraftSnapshot(message.snapshot),
-  requestSnapshot: message.requestSnapshot,
+  requestSnapshot: 0,
   reject: message.reject,
   rejectHint: message.rejectHint,
   context: message.context,
@@ -105,7 +105,6 @@ export const fromEraft = (message: eraftpb.Message | undefined): Message | undef
     commitTerm: Math.max(0, message.priority),
     entries: message.entries.length === 0 ? noEntries : message.entries.map(fromEraftEntry),
     snapshot: fromEraftSnapshot(message.snapshot),
-    requestSnapshot: message.requestSnapshot,
     reject: message.reject,
     rejectHint: message.rejectHint,
     context: message.context

@@ -200,10 +200,10 @@ export class PeerStorage implements Storage {
    * Returns metadata without data. The worker that sends the snapshot reads index, term and data from one engine snapshot, so
    * the index that it sends can be higher (workers/snapshot/generate.ts).
    */
-  snapshot(requestIndex: number, to: number): Snapshot | "temporarilyUnavailable" {
+  snapshot(to: number): Snapshot | "temporarilyUnavailable" {
     const { appliedIndex, appliedTerm } = this.applyState
     const toStoreId = this.region.peers.find(({ id }) => id === to)?.storeId
-    if (appliedIndex === 0 || appliedIndex < requestIndex || !this.gate.maySend(this.regionId, to, toStoreId)) {
+    if (appliedIndex === 0 || !this.gate.maySend(this.regionId, to, toStoreId)) {
       return "temporarilyUnavailable"
     }
     const confState = confStateOf(this.region)

@@ -51,9 +51,9 @@ export class MemoryStorage implements Storage {
     })
     return fitting < 0 ? all : all.slice(0, fitting)
   }
-  snapshot(requestIndex: number): Snapshot | "temporarilyUnavailable" {
+  snapshot(): Snapshot | "temporarilyUnavailable" {
     this.snapshotRequests++
-    if (this.offered === undefined || this.offered.metadata.index < requestIndex) return "temporarilyUnavailable"
+    if (this.offered === undefined) return "temporarilyUnavailable"
     return this.offered
   }
 

@@ -14,7 +14,7 @@
  *     deliver 2 [from=1] [kind=append] [n=1] · drop … · repeat …
  *     partition 1 2 · heal                              messages between the named peers and the others are lost
  *     stabilize [1 2]                                   Readies and deliveries until there are no more
- *     compact 1 · unreachable 1 peer=2 · reported 1 peer=3 [failed] · request-snapshot 2 · restart 2
+ *     compact 1 · unreachable 1 peer=2 · reported 1 peer=3 [failed] · restart 2
  *     state [1] · progress 1 · log 1 · lease 1
  *
  * A refused proposal or read is an error.
@@ -102,9 +102,6 @@ export class Stage {
         return []
       case "reported":
         this.peer(c).node.reportSnapshot(option(c, "peer"), !c.words.includes("failed"))
-        return []
-      case "request-snapshot":
-        if (!this.peer(c).node.requestSnapshot()) throw new Error("snapshot request not accepted")
         return []
       case "restart":
         this.peer(c).restart()

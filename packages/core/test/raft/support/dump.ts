@@ -34,7 +34,6 @@ export function dumpMessage(m: Message): string {
     case MessageType.append:
       return `${head} prev=${m.index}@${m.logTerm} commit=${m.commit} ${dumpEntries(m.entries)}`
     case MessageType.appendResponse:
-      if (m.requestSnapshot > 0) return `${head} wants a snapshot from ${m.requestSnapshot}`
       return m.reject ? `${head} refused=${m.index} hint=${m.rejectHint}@${m.logTerm}` : `${head} match=${m.index}`
     case MessageType.requestVote:
     case MessageType.requestPreVote: {

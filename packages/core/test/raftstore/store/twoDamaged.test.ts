@@ -55,7 +55,7 @@ test("an elected damaged replica offers no rows, snapshot or read index, and a s
       const peer = peerOn(b)
       yield* b.until("B has committed in its term", () => peer.isLeader && peer.appliedTerm === peer.raft.term)
       expect(roles).toEqual([false])
-      expect(peer.storage.snapshot(0, peerOn(c).id)).toBe("temporarilyUnavailable")
+      expect(peer.storage.snapshot(peerOn(c).id)).toBe("temporarilyUnavailable")
       const { id: regionId, regionEpoch: epoch } = c.region("k")
       c.router.read({ header: { regionId, epoch, term: 0, deadlineMs: 0 }, keys: [], replicaRead: true }, () => {})
       for (let i = 0; i < 5; i++) yield* c.forMs(10)

@@ -135,8 +135,7 @@ describe("PeerStorage", () => {
     f.storage.onReset(region, appliedAt(40, 9, 40, 9))
     expect([f.storage.firstIndex(), f.storage.lastIndex(), f.storage.term(40)]).toEqual([41, 40, 9])
     expect(f.storage.entries(39, 41, all)).toBe("compacted")
-    expect(f.storage.snapshot(40, 1)).toMatchObject({ metadata: { index: 40, term: 9 } })
-    expect(f.storage.snapshot(41, 1)).toBe("temporarilyUnavailable")
+    expect(f.storage.snapshot(1)).toMatchObject({ metadata: { index: 40, term: 9 } })
   })
 
   test("property: bounds, terms and ranges are those of a plain list", async () => {
