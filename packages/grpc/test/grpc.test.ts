@@ -1,8 +1,8 @@
 import { describe, expect, spyOn, test } from "bun:test"
 import * as http2 from "node:http2"
 import { connect } from "node:net"
-import { health, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
-import { Deferred, Effect, Exit, Fiber, Queue, Scope, Stream } from "effect"
+import { health, kvrpcpb, services, tikvpb } from "@reefkv/wire"
+import { Deferred, Effect, Exit, Fiber, Queue, Scope } from "effect"
 import { version } from "../../../package.json"
 import { freePort } from "../../process/src/testing/freeAddresses.ts"
 import { drainOptions } from "../src/drain.ts"
@@ -21,7 +21,7 @@ import {
   unary
 } from "../src/index.ts"
 
-const { Tikv, PD, Health } = services
+const { Tikv, Health } = services
 
 const serve = (bindings: ReadonlyArray<Binding>, graceMs = 2_000) =>
   Effect.gen(function* () {
@@ -236,7 +236,7 @@ describe("streams", () => {
           }))
         ])
         const ended = yield* Deferred.make<GrpcError | undefined>()
-        const stream = channel.clientStream(Tikv.methods.BatchRaft, {
+        const stream = channel.bidi(Tikv.methods.BatchRaft, {
           message: () => {},
           ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
         })
@@ -295,7 +295,7 @@ describe("streams", () => {
       })
     ))
 
-  test("Effect and Stream handlers", () =>
+  test("Effect handlers", () =>
     run(
       Effect.gen(function* () {
         const binder = yield* makeEffectBinder()
@@ -303,25 +303,12 @@ describe("streams", () => {
           binder.unary(Tikv.methods.RawGet, (request) =>
             Effect.succeed(kvrpcpb.RawGetResponse.create({ value: request.key }))
           ),
-          binder.bidi(PD.methods.Tso, (requests) =>
-            requests.pipe(Stream.map((request) => pdpb.TsoResponse.create({ count: request.count })))
-          ),
           binder.unary(Tikv.methods.RawPut, () => Effect.die(new Error("a bug")))
         ])
         const got = yield* channel.unary(Tikv.methods.RawGet, kvrpcpb.RawGetRequest.create({ key: bytes("k") }))
         expect(got.value).toEqual(bytes("k"))
         const bug = yield* Effect.flip(channel.unary(Tikv.methods.RawPut, kvrpcpb.RawPutRequest.create()))
         expect(bug.code).toBe(GrpcCode.internal)
-        const counts: Array<number> = []
-        const ended = yield* Deferred.make<GrpcError | undefined>()
-        const stream = channel.bidi(PD.methods.Tso, {
-          message: (response) => counts.push(response.count),
-          ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
-        })
-        for (let count = 1; count <= 500; count++) stream.write(pdpb.TsoRequest.create({ count }))
-        stream.end()
-        expect(yield* Deferred.await(ended)).toBeUndefined()
-        expect(counts).toEqual(Array.from({ length: 500 }, (_, i) => i + 1))
       })
     ))
 })
@@ -444,11 +431,12 @@ test("health: SERVING for the process and its services, NOT_FOUND for others; Wa
       expect((yield* check("tikvpb.Tikv")).status).toBe(SERVING)
       expect((yield* Effect.flip(check("other"))).code).toBe(GrpcCode.notFound)
       const seen = yield* Queue.unbounded<number>()
-      const watch = channel.serverStream(
-        Health.methods.Watch,
-        { service: "" },
-        { message: (response) => Queue.offerUnsafe(seen, response.status), ended: () => {} }
-      )
+      const watch = channel.bidi(Health.methods.Watch, {
+        message: (response) => Queue.offerUnsafe(seen, response.status),
+        ended: () => {}
+      })
+      watch.write({ service: "" })
+      watch.end()
       expect(yield* Queue.take(seen)).toBe(SERVING)
       status.setServing(false)
       expect(yield* Queue.take(seen)).toBe(NOT_SERVING)

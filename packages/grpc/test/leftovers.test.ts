@@ -111,9 +111,13 @@ const nothing = (): void => {}
 const endings = (channel: GrpcChannel): ReadonlyArray<readonly [code: number, call: Effect.Effect<number>]> => {
   const batch = (ended: Ended) => channel.bidi(BatchCommands, { message: nothing, ended })
   const batchSoon = (ended: Ended) => channel.bidi(BatchCommands, { message: nothing, ended }, soon)
-  const raft = (ended: Ended) => channel.clientStream(BatchRaft, { message: nothing, ended })
-  const watch = (ended: Ended) =>
-    channel.serverStream(Health.methods.Watch, { service: "" }, { message: nothing, ended })
+  const raft = (ended: Ended) => channel.bidi(BatchRaft, { message: nothing, ended })
+  const watch = (ended: Ended) => {
+    const stream = channel.bidi(Health.methods.Watch, { message: nothing, ended })
+    stream.write({ service: "" })
+    stream.end()
+    return stream
+  }
   return [
     [GrpcCode.ok, codeOf(channel.unary(RawGet, answered))],
     [GrpcCode.invalidArgument, codeOf(channel.unary(RawGet, refused))],
@@ -204,7 +208,7 @@ test("however calls end, channel and server hold nothing of them afterwards", ()
     const ended: Ended = (error) => ends.push(error?.code ?? GrpcCode.ok)
     const hold = (): Array<{ cancel(): void }> =>
       Array.from({ length: callsOfEach }, () => {
-        const raft = channel.clientStream(BatchRaft, { message: nothing, ended })
+        const raft = channel.bidi(BatchRaft, { message: nothing, ended })
         const flooded = channel.bidi(BatchCommands, { message: nothing, ended })
         flooded.pause()
         flooded.write(floods)

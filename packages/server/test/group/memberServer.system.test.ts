@@ -135,7 +135,7 @@ const program = Effect.gen(function* () {
   const put = etcdserverpb.PutRequest.create({ key, value: key })
   const raftEnded = yield* Deferred.make<GrpcError | undefined>()
   const ended = (to: typeof raftEnded) => (error?: GrpcError) => void Deferred.doneUnsafe(to, Effect.succeed(error))
-  leader.admin.clientStream(Tikv.methods.BatchRaft, { message: () => {}, ended: ended(raftEnded) }).end()
+  leader.admin.bidi(Tikv.methods.BatchRaft, { message: () => {}, ended: ended(raftEnded) }).end()
   const denials = [
     yield* Deferred.await(raftEnded),
     yield* Effect.flip(leader.admin.unary(Group.methods.Hello, grouppb.HelloRequest.create())),

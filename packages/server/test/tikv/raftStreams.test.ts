@@ -18,7 +18,7 @@ const messageTo = (storeId: number, index = 1): raft_serverpb.RaftMessage =>
   })
 const openSnapshot = Effect.fnUntraced(function* (channel: GrpcChannel) {
   const ended = yield* Deferred.make<GrpcError | undefined>()
-  const stream = channel.clientStream(methods.Snapshot, {
+  const stream = channel.bidi(methods.Snapshot, {
     message: () => {},
     ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
   })
@@ -37,7 +37,7 @@ describe("raft messages", () => {
           message: () => {},
           ended: (error: GrpcError | undefined) => void Queue.offerUnsafe(ended, error)
         }
-        const batch = channel.clientStream(methods.BatchRaft, listener)
+        const batch = channel.bidi(methods.BatchRaft, listener)
         for (let i = 0; i < 50; i++) {
           batch.write(tikvpb.BatchRaftMessage.create({ msgs: [messageTo(1, 2 * i), messageTo(1, 2 * i + 1)] }))
         }
@@ -47,7 +47,7 @@ describe("raft messages", () => {
         expect(router.raftFrames.flat().map(({ message }) => message?.index)).toEqual(
           Array.from({ length: 100 }, (_, i) => i)
         )
-        const single = channel.clientStream(methods.Raft, listener)
+        const single = channel.bidi(methods.Raft, listener)
         single.write(messageTo(1, 1_000))
         single.end()
         expect(yield* Queue.take(ended)).toBeUndefined()
@@ -60,7 +60,7 @@ describe("raft messages", () => {
       Effect.gen(function* () {
         const { channel, router } = yield* makeStore()
         const ended = yield* Deferred.make<GrpcError | undefined>()
-        const stream = channel.clientStream(methods.BatchRaft, {
+        const stream = channel.bidi(methods.BatchRaft, {
           message: () => {},
           ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
         })
@@ -112,14 +112,14 @@ describe("raft messages", () => {
             message: () => {},
             ended: (error: GrpcError | undefined) => Deferred.doneUnsafe(ended, Exit.succeed(error))
           }
-          const good = channel.clientStream(sealedBatchRaft, listener, { headers: sealHeaders })
+          const good = channel.bidi(sealedBatchRaft, listener, { headers: sealHeaders })
           good.write(frame(4))
           good.end()
           expect(yield* Deferred.await(ended)).toBeUndefined()
           expect(router.raftFrames.splice(0)).toEqual([frame(4).msgs])
 
           const endedBadly = yield* Deferred.make<GrpcError | undefined>()
-          const bad = channel.clientStream(
+          const bad = channel.bidi(
             method,
             { ...listener, ended: (error) => Deferred.doneUnsafe(endedBadly, Exit.succeed(error)) },
             { headers: sealHeaders }

@@ -38,15 +38,13 @@ const readNumbered = (bytes: Uint8Array) => {
   return { id: view.getUint32(0), number: view.getUint32(4), body: bytes.subarray(headBytes) }
 }
 
-const notCarried = (): never => {
-  throw new Error("the simulated network carries only unary and bidirectional calls to a scheduler")
+const notCounted = (): never => {
+  throw new Error("the simulated network does not count the open calls to a scheduler")
 }
 
 export const memberChannel = (host: Host, member: Host, rpc: Rpc): GrpcChannel => ({
   ...pdChannel(host, member, rpc),
-  openCalls: notCarried,
-  serverStream: notCarried,
-  clientStream: notCarried,
+  openCalls: notCounted,
   bidi: (method, listener, options) => {
     const id = rpc.nextStreamId()
     const send = sender(rpc, host, member, `${method.path} stream`, options?.headers)
