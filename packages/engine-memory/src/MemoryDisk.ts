@@ -13,7 +13,7 @@
  *
  * The `flip…` methods corrupt stored bytes, so that reads fail.
  */
-import { allFamilies, type ColumnFamily, EngineError, type TruncationMark, type WriteOp } from "@reefkv/engine"
+import { type ColumnFamily, EngineError, type TruncationMark, type WriteOp } from "@reefkv/engine"
 import type { GroupEntries } from "./GroupEntries.ts"
 import { Rot } from "./Rot.ts"
 import { applyOps, cloneTrees, emptyTrees, type Trees } from "./trees.ts"
@@ -170,12 +170,5 @@ export class MemoryDisk {
   }
   appended(): void {
     if (this.compactions.length > 0) this.compactions = []
-  }
-
-  /** Bytes of the synced state, all column families. */
-  get syncedBytes(): number {
-    let bytes = 0
-    for (const cf of allFamilies) bytes += this.synced[cf].bytes
-    return bytes
   }
 }

@@ -93,12 +93,6 @@ export const fieldsOfIndex = (name: string): ReadonlyArray<string> => {
 export const isFoldedAt = ({ foldedAt, ignoreCase }: IndexOptions, at: number): boolean =>
   foldedAt?.includes(at) ?? ignoreCase
 
-/** True if two indexes ignore the case at the same positions. */
-export const foldAlike = (one: string, other: string): boolean => {
-  const [a, b] = [optionsOfIndex(one), optionsOfIndex(other)]
-  return a.ignoreCase === b.ignoreCase && a.foldedAt?.join() === b.foldedAt?.join()
-}
-
 /** The name without the options. Searches, errors and events use it. */
 export const plainNameOf = (name: string): string =>
   hasOptions(name) ? indexNameWith(fieldsOfIndex(name), noOptions) : name

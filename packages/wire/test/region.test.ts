@@ -147,12 +147,6 @@ describe("region errors", () => {
       "a raft entry of region 5 takes 9 bytes, the limit is 8"
     ],
     [
-      "max ts",
-      regionError.maxTimestampNotSynced(5),
-      "maxTimestampNotSynced",
-      "the leader of region 5 has not synced its max timestamp yet"
-    ],
-    [
       "read index",
       regionError.readIndexNotReady(5, "no leader"),
       "readIndexNotReady",
@@ -165,38 +159,17 @@ describe("region errors", () => {
       "region 5 is merging and takes no requests"
     ],
     [
-      "stale read",
-      regionError.dataIsNotReady(5, 10, 7n),
-      "dataIsNotReady",
-      "peer 10 of region 5 serves stale reads up to 7 only"
-    ],
-    [
       "not initialized",
       regionError.regionNotInitialized(5),
       "regionNotInitialized",
       "region 5 is not initialized on this store yet"
     ],
     ["disk", regionError.diskFull([1, 2], "0 bytes free"), "diskFull", "the disk is full on store 1, 2: 0 bytes free"],
-    ["recovery", regionError.recoveryInProgress(5), "recoveryInProgress", "region 5 is being recovered"],
-    ["flashback", regionError.flashbackInProgress(5, 9n), "flashbackInProgress", "region 5 is in flashback since 9"],
-    [
-      "flashback, not prepared",
-      regionError.flashbackNotPrepared(5),
-      "flashbackNotPrepared",
-      "region 5 is not prepared for flashback"
-    ],
-    ["witness", regionError.isWitness(5), "isWitness", "this peer of region 5 is a witness and holds no data"],
     [
       "peer",
       regionError.mismatchPeerId(10, 12),
       "mismatchPeerId",
       "the request is for peer 10, this store has peer 12"
-    ],
-    [
-      "buckets",
-      regionError.bucketVersionNotMatch(4, [text("a")]),
-      "bucketVersionNotMatch",
-      "the bucket version does not match: now 4"
     ],
     [
       "undetermined",
@@ -216,10 +189,18 @@ describe("region errors", () => {
     })
   }
 
-  test("every member of errorpb.Error has a constructor", () => {
+  test("every member of errorpb.Error has a constructor, except those that only TiKV sends", () => {
     const covered = new Set(cases.map(([, , member]) => member))
     const members = Object.keys(errorpb.Error.create()).filter((field) => field !== "message")
-    expect(members.filter((member) => !covered.has(member as keyof errorpb.Error))).toEqual([])
+    expect(members.filter((member) => !covered.has(member as keyof errorpb.Error)).sort()).toEqual([
+      "bucketVersionNotMatch",
+      "dataIsNotReady",
+      "flashbackInProgress",
+      "flashbackNotPrepared",
+      "isWitness",
+      "maxTimestampNotSynced",
+      "recoveryInProgress"
+    ])
   })
 
   test("the fields of an error that clients read are set", () => {

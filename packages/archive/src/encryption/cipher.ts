@@ -19,8 +19,6 @@ export const headerBytes = sumAt + sumBytes
 /** The size of the content of each frame. The last frame is always shorter, and can be empty. */
 export const frameBytes = 256 * 1024
 export const tagBytes = 16
-/** What encryption adds to an object of one frame. */
-export const encryptionBytes = headerBytes + tagBytes
 
 export interface Header {
   readonly version: number

@@ -1,5 +1,5 @@
 /** Turns off what ReefKV's stores add to TiKV's transactional commands (docs/tikv-deviations.md). */
-import { kvrpcpb, regionError } from "@reefkv/wire"
+import { errorpb, kvrpcpb } from "@reefkv/wire"
 import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import type { Behaviour } from "./Behaviour.ts"
 
@@ -32,7 +32,7 @@ export const plainCommands: Behaviour<{
       KvPrewrite: (request, next) => {
         if (unsynced === 0 || !(request.tryOnePc || request.useAsyncCommit)) return next(request)
         unsynced--
-        const refusal = regionError.maxTimestampNotSynced(request.context?.regionId ?? 0)
+        const refusal = errorpb.Error.create({ message: "max timestamp not synced", maxTimestampNotSynced: {} })
         return kvrpcpb.PrewriteResponse.create({ regionError: refusal })
       }
     }

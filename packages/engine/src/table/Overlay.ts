@@ -67,11 +67,6 @@ export class Overlay {
     this.settle()
   }
 
-  /** True if a memtable has deleted a range that includes `key`, which hides the file's row. */
-  hidesInFile(key: Uint8Array): boolean {
-    return this.isDeletedBy(this.memtables.length, key)
-  }
-
   /** Returns a deleted range of any memtable that includes `key`, if there is one. */
   rangeAt(key: Uint8Array): DeletedRange | undefined {
     for (const { ranges } of this.memtables) {

@@ -1,6 +1,6 @@
 /** Tests backoff, reactions to region errors, and deadlines. */
 import { describe, expect, test } from "bun:test"
-import { metapb, regionError } from "@reefkv/wire"
+import { errorpb, metapb, regionError } from "@reefkv/wire"
 import { Clock, Effect, FiberSet, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { Deadlines, type Timed } from "../../src/routing/Deadlines.ts"
@@ -46,17 +46,20 @@ describe("region errors", () => {
     [regionError.serverIsBusy("load", { estimatedWaitMs: 90, backoffMs: 70 }), { kind: "wait", minimumMs: 90 }],
     [regionError.staleCommand(), { kind: "wait", backoff: backoffs.noLeader }],
     [regionError.diskFull([1], "full"), { kind: "wait", backoff: backoffs.diskFull }],
-    [regionError.maxTimestampNotSynced(1), { kind: "wait" }],
+    [errorpb.Error.create({ message: "max timestamp not synced", maxTimestampNotSynced: {} }), { kind: "wait" }],
     [regionError.readIndexNotReady(1, "new"), { kind: "wait" }],
     [regionError.proposalInMergingMode(1), { kind: "wait" }],
-    [regionError.recoveryInProgress(1), { kind: "wait" }],
+    [errorpb.Error.create({ recoveryInProgress: { regionId: 1 } }), { kind: "wait" }],
     [regionError.regionNotInitialized(1), { kind: "next-peer" }],
-    [regionError.dataIsNotReady(1, 2, 3n), { kind: "next-peer" }],
-    [regionError.isWitness(1), { kind: "next-peer" }],
+    [
+      errorpb.Error.create({ message: "data is not ready", dataIsNotReady: { regionId: 1, peerId: 2, safeTs: 3n } }),
+      { kind: "next-peer" }
+    ],
+    [errorpb.Error.create({ isWitness: { regionId: 1 } }), { kind: "next-peer" }],
     [regionError.deadlineExceeded(), { kind: "next-peer" }],
     [regionError.raftEntryTooLarge(1, 9, 8), { kind: "refuse" }],
-    [regionError.flashbackInProgress(1, 2n), { kind: "refuse" }],
-    [regionError.flashbackNotPrepared(1), { kind: "refuse" }],
+    [errorpb.Error.create({ flashbackInProgress: { regionId: 1, flashbackStartTs: 2n } }), { kind: "refuse" }],
+    [errorpb.Error.create({ flashbackNotPrepared: { regionId: 1 } }), { kind: "refuse" }],
     [regionError.undeterminedResult("?"), { kind: "undetermined" }]
   ])("%#", (error, action) => {
     expect(actionFor(error)).toMatchObject(action)

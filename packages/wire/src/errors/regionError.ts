@@ -96,14 +96,6 @@ export function raftEntryTooLarge(regionId: RegionId, entryBytes: number, entryB
   })
 }
 
-/** A new leader cannot serve this request yet, because it does not know the highest timestamp that PD has issued. */
-export function maxTimestampNotSynced(regionId: RegionId): RegionError {
-  return RegionError.create({
-    message: `the leader of region ${regionId} has not synced its max timestamp yet`,
-    maxTimestampNotSynced: {}
-  })
-}
-
 export function readIndexNotReady(regionId: RegionId, reason: string): RegionError {
   return RegionError.create({
     message: `region ${regionId} cannot serve a read index yet: ${reason}`,
@@ -115,14 +107,6 @@ export function proposalInMergingMode(regionId: RegionId): RegionError {
   return RegionError.create({
     message: `region ${regionId} is merging and takes no requests`,
     proposalInMergingMode: { regionId }
-  })
-}
-
-/** The timestamp of a stale read is above the safe ts of this peer. */
-export function dataIsNotReady(regionId: RegionId, peerId: PeerId, safeTs: bigint): RegionError {
-  return RegionError.create({
-    message: `peer ${peerId} of region ${regionId} serves stale reads up to ${safeTs} only`,
-    dataIsNotReady: { regionId, peerId, safeTs }
   })
 }
 
@@ -141,34 +125,6 @@ export function diskFull(storeIds: readonly StoreId[], reason: string): RegionEr
   })
 }
 
-export function recoveryInProgress(regionId: RegionId): RegionError {
-  return RegionError.create({
-    message: `region ${regionId} is being recovered`,
-    recoveryInProgress: { regionId }
-  })
-}
-
-export function flashbackInProgress(regionId: RegionId, flashbackStartTs: bigint): RegionError {
-  return RegionError.create({
-    message: `region ${regionId} is in flashback since ${flashbackStartTs}`,
-    flashbackInProgress: { regionId, flashbackStartTs }
-  })
-}
-
-export function flashbackNotPrepared(regionId: RegionId): RegionError {
-  return RegionError.create({
-    message: `region ${regionId} is not prepared for flashback`,
-    flashbackNotPrepared: { regionId }
-  })
-}
-
-export function isWitness(regionId: RegionId): RegionError {
-  return RegionError.create({
-    message: `this peer of region ${regionId} is a witness and holds no data`,
-    isWitness: { regionId }
-  })
-}
-
 /**
  * The store has a different peer of the region than the request names, because the region has since been moved away and
  * back.
@@ -177,13 +133,6 @@ export function mismatchPeerId(requestPeerId: PeerId, storePeerId: PeerId): Regi
   return RegionError.create({
     message: `the request is for peer ${requestPeerId}, this store has peer ${storePeerId}`,
     mismatchPeerId: { requestPeerId, storePeerId }
-  })
-}
-
-export function bucketVersionNotMatch(version: number, keys: readonly Uint8Array[]): RegionError {
-  return RegionError.create({
-    message: `the bucket version does not match: now ${version}`,
-    bucketVersionNotMatch: { version, keys: [...keys] }
   })
 }
 

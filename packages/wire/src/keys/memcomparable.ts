@@ -59,15 +59,6 @@ export function decodeMemcomparableIn(allocate: typeof ownBytes, encoded: Uint8A
   return decodeGroups(encoded, length, allocate)
 }
 
-/**
- * Decodes the memcomparable key at the start of `encoded`; `end` is the offset after it, where a suffix may follow. Throws
- * WireError if there is no complete key.
- */
-export function decodeMemcomparablePrefix(encoded: Uint8Array): { readonly key: Uint8Array; readonly end: number } {
-  const end = encodedLength(encoded)
-  return { key: decodeGroups(encoded, end), end }
-}
-
 /** The length of the key whose memcomparable form is `bytes[start..end)`. Throws the same errors as `decodeMemcomparable`. */
 export function decodedLength(bytes: Uint8Array, start: number, end: number): number {
   let at = start + GROUP_BYTES

@@ -6,7 +6,7 @@
  */
 import { WireError } from "../codec/WireError.ts"
 import { partOfBytes } from "./bytes.ts"
-import { decodeMemcomparable, encodeMemcomparable } from "./memcomparable.ts"
+import { encodeMemcomparable } from "./memcomparable.ts"
 
 export const TIMESTAMP_BYTES = 8
 /** The highest timestamp. A seek to a key with it finds the key's newest version. */
@@ -37,16 +37,6 @@ export function encodeVersionedKey(userKey: Uint8Array, ts: bigint): Uint8Array 
   const out = encodeMemcomparable(userKey, TIMESTAMP_BYTES)
   putTimestamp(out, out.length - TIMESTAMP_BYTES, ts)
   return out
-}
-
-/** The two parts of a versioned key; `key` is a view. Throws WireError if the key is too short for a timestamp. */
-export function splitTimestamp(versioned: Uint8Array): { readonly key: Uint8Array; readonly ts: bigint } {
-  return { key: keyOfVersioned(versioned), ts: timestampOf(versioned) }
-}
-
-/** The reverse of `encodeVersionedKey`. Throws WireError if `versioned` is invalid. */
-export function decodeVersionedKey(versioned: Uint8Array): { readonly key: Uint8Array; readonly ts: bigint } {
-  return { key: decodeMemcomparable(keyOfVersioned(versioned)), ts: timestampOf(versioned) }
 }
 
 /** The part of a versioned key before its timestamp, as a view. */

@@ -8,9 +8,7 @@ import {
   compareBytes,
   compareEnds,
   decodeMemcomparable,
-  decodeMemcomparablePrefix,
   decodeRawValue,
-  decodeVersionedKey,
   encodeMemcomparable,
   encodeRawValue,
   encodeVersionedKey,
@@ -23,6 +21,7 @@ import {
   KEYSPACE_ID_MAX,
   type KeyMode,
   keyInRange,
+  keyOfVersioned,
   keyspaceEnd,
   keyspacePrefix,
   keyText,
@@ -35,7 +34,6 @@ import {
   printable,
   rangesOverlap,
   splitKeyspace,
-  splitTimestamp,
   startsWith,
   timestampOf,
   toRegionBound,
@@ -91,9 +89,6 @@ describe("memcomparable", () => {
         expect(decodeMemcomparable(encoded)).toEqual(a)
         expect(isMemcomparable(encoded)).toBe(true)
         if (!equalBytes(a, b)) expect(startsWith(encodeMemcomparable(b), encoded)).toBe(false)
-        const followed = encodeMemcomparable(a, b.length)
-        followed.set(b, encoded.length)
-        expect(decodeMemcomparablePrefix(followed)).toEqual({ key: a, end: encoded.length })
       }),
       options
     )
@@ -145,8 +140,7 @@ describe("timestamps", () => {
         const byKey = sign(compareBytes(a, b))
         const newestFirst = aTs > bTs ? -1 : aTs < bTs ? 1 : 0
         expect(sign(compareBytes(x, y))).toBe(byKey === 0 ? newestFirst : byKey)
-        expect(decodeVersionedKey(x)).toEqual({ key: a, ts: aTs })
-        expect(splitTimestamp(x)).toEqual({ key: encodeMemcomparable(a), ts: aTs })
+        expect([decodeMemcomparable(keyOfVersioned(x)), timestampOf(x)]).toEqual([a, aTs])
         expect(x).toEqual(appendTimestamp(encodeMemcomparable(a), aTs))
       }),
       options
@@ -157,7 +151,7 @@ describe("timestamps", () => {
     expect(() => timestampOf(bytes(1, 2, 3, 4, 5, 6, 7))).toThrow(WireError)
     expect(() => appendTimestamp(text("k"), -1n)).toThrow(WireError)
     expect(() => appendTimestamp(text("k"), 2n ** 64n)).toThrow(WireError)
-    expect(() => decodeVersionedKey(appendTimestamp(text("not encoded"), 1n))).toThrow(WireError)
+    expect(() => decodeMemcomparable(keyOfVersioned(appendTimestamp(text("not encoded"), 1n)))).toThrow(WireError)
   })
 })
 
