@@ -1,4 +1,5 @@
 /** Key ranges with bounds in hex, as PD and the stores print them. An empty end is +∞. */
+import { firstNotBelow } from "@reefkv/wire/internal"
 
 export interface HexRange {
   readonly start: string
@@ -44,12 +45,7 @@ export const overlapSearch = <A extends HexRange>(ranges: ReadonlyArray<A>): ((r
   const reach: Array<string> = []
   for (const { end } of sorted) reach.push(laterEnd(reach.at(-1) ?? end, end))
   return (range) => {
-    let [low, high] = [0, sorted.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (endsBefore(reach[middle]!, range.start)) low = middle + 1
-      else high = middle
-    }
+    const low = firstNotBelow(sorted.length, (at) => endsBefore(reach[at]!, range.start))
     const found: Array<A> = []
     for (let at = low; at < sorted.length && !endsBefore(range.end, sorted[at]!.start); at++) {
       if (overlap(sorted[at]!, range)) found.push(sorted[at]!)

@@ -1,5 +1,7 @@
 /** A set of key ranges whose stored keys may be lost or wrong. All keys outside these ranges are known to be right. */
+
 import { compareBytes, compareEnds, keyInRange, rangesOverlap } from "@reefkv/wire"
+import { firstNotBelow } from "@reefkv/wire/internal"
 import type { Range } from "../layout.ts"
 
 export class Suspects {
@@ -15,13 +17,8 @@ export class Suspects {
   }
 
   readonly has = (key: Uint8Array): boolean => {
-    let low = 0
-    for (let high = this.ranges.length - 1; low < high;) {
-      const middle = (low + high + 1) >> 1
-      if (compareBytes(this.ranges[middle]!.start, key) <= 0) low = middle
-      else high = middle - 1
-    }
-    const range = this.ranges[low]
+    const { ranges } = this
+    const range = ranges[firstNotBelow(ranges.length, (at) => compareBytes(ranges[at]!.start, key) <= 0) - 1]
     return range !== undefined && keyInRange(key, range.start, range.end)
   }
 

@@ -7,6 +7,7 @@
  * keeps the entry that it was built for, and `live` tells whether the entry has been replaced. The cache never goes
  * back to an older state: if two regions overlap, the one with the older epoch is dropped.
  */
+
 import {
   compareBytes,
   epochOf,
@@ -22,6 +23,7 @@ import {
   rangesOverlap,
   WireError
 } from "@reefkv/wire"
+import { firstNotBelow } from "@reefkv/wire/internal"
 import type { ContextBase } from "../keyForm/KeyForm.ts"
 
 export interface CachedRegion {
@@ -240,14 +242,9 @@ export class RegionCache {
 
   /** The index of the last entry that starts at or before `key`; -1 if there is none. */
   private lastFrom(key: Uint8Array): number {
-    let low = 0
-    let high = this.entries.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (compareBytes((this.entries[middle] as CachedRegion).start, key) <= 0) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    return (
+      firstNotBelow(this.entries.length, (at) => compareBytes((this.entries[at] as CachedRegion).start, key) <= 0) - 1
+    )
   }
 
   /** The index of the first entry that overlaps the range, or the index at which the range would be inserted. */

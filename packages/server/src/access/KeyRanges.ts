@@ -1,5 +1,7 @@
 /** Sets of keys, made of ranges: a key or a range is found by binary search. */
+
 import { compareBytes, compareEnds, EMPTY, type KeyRange } from "@reefkv/wire"
+import { firstNotBelow } from "@reefkv/wire/internal"
 
 export class KeyRanges {
   /**
@@ -34,13 +36,7 @@ export class KeyRanges {
 
   /** The last range that starts at `key` or before it. */
   private startingBefore(key: Uint8Array): KeyRange | undefined {
-    let from = 0
-    let to = this.ranges.length
-    while (from < to) {
-      const middle = (from + to) >>> 1
-      if (compareBytes((this.ranges[middle] as KeyRange).start, key) <= 0) from = middle + 1
-      else to = middle
-    }
-    return this.ranges[from - 1]
+    const { ranges } = this
+    return ranges[firstNotBelow(ranges.length, (at) => compareBytes((ranges[at] as KeyRange).start, key) <= 0) - 1]
   }
 }

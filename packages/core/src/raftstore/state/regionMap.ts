@@ -4,6 +4,7 @@
  * Regions are immutable values: a change of range or membership replaces the value. The store's loop does that in the
  * synchronous step in which it publishes the engine batch with the region states, so other fibers always read matching data.
  */
+
 import {
   compareBytes,
   compareEnds,
@@ -13,6 +14,7 @@ import {
   type metapb,
   regionContains
 } from "@reefkv/wire"
+import { firstNotBelow } from "@reefkv/wire/internal"
 
 /** Removes empty keys and duplicates from a sorted list of keys. */
 export const distinctKeys = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>
@@ -92,14 +94,7 @@ export class RegionMap {
 
   /** Position of the last region that starts at or before `key`, or -1. */
   private lastAtOrBefore(key: Uint8Array): number {
-    let low = 0
-    let high = this.byStart.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (compareBytes(this.byStart[middle]!.startKey, key) <= 0) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    return firstNotBelow(this.byStart.length, (at) => compareBytes(this.byStart[at]!.startKey, key) <= 0) - 1
   }
 
   /** Throws if ranges overlap or are empty. Slow: for tests and the simulator. */
