@@ -47,11 +47,7 @@ export const makeMemoryRaftLog = (options: MemoryRaftLogOptions = {}): MemoryRaf
       assertAppend(appends, (groupId) => groups.get(groupId))
       for (let i = 0; i < appends.length; i++) {
         const change = appends[i]!
-        let group = groups.get(change.groupId)
-        if (group === undefined) {
-          group = new GroupEntries({ index: 0, term: 0 })
-          groups.set(change.groupId, group)
-        }
+        const group = groups.getOrInsertComputed(change.groupId, () => new GroupEntries({ index: 0, term: 0 }))
         group.append(change)
       }
       disk?.appended()

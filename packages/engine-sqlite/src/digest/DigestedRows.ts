@@ -80,11 +80,7 @@ export class DigestedRows {
 
   private run(cf: ColumnFamily, change: Change, parameters: RowColumns): void {
     const text = this.texts[cf][change]
-    let statement = this.prepared.get(text)
-    if (statement === undefined) {
-      statement = this.db.prepare<RowColumns>(text)
-      this.prepared.set(text, statement)
-    }
+    const statement = this.prepared.getOrInsertComputed(text, () => this.db.prepare<RowColumns>(text))
     this.removed.length = 0
     statement.run(...parameters)
   }

@@ -43,9 +43,7 @@ const statements = new WeakMap<Database, Statement<[]>>()
  * a new id.
  */
 export const countCommit = (db: Database): void => {
-  const statement = statements.get(db) ?? db.prepare<[]>(raise)
-  statements.set(db, statement)
-  statement.run()
+  statements.getOrInsertComputed(db, () => db.prepare<[]>(raise)).run()
 }
 
 /** Runs `write` in a transaction that raises the counter, unless `write` returns false to say that it has changed nothing. */

@@ -74,8 +74,7 @@ export const currentEntries = (
     let next = record.seq
     for (const { entries, groupId } of record.change.appends) {
       const group = groups.get(groupId)
-      const log = logs.get(groupId) ?? []
-      logs.set(groupId, log)
+      const log = logs.getOrInsert(groupId, [])
       for (const entry of entries) {
         const seq = next++
         if (group === undefined || seq < group.firstSeq) continue

@@ -159,8 +159,7 @@ export abstract class MemTableStack<T extends MemTable> {
   flush(): Result {
     const last = this.isDue || !this.active.isEmpty ? this.active : this.frozen
     if (last === undefined) return Effect.void
-    const flushed = this.flushed.get(last) ?? Deferred.makeUnsafe<void, EngineError>()
-    this.flushed.set(last, flushed)
+    const flushed = this.flushed.getOrInsertComputed(last, () => Deferred.makeUnsafe<void, EngineError>())
     this.advance()
     return Deferred.await(flushed)
   }

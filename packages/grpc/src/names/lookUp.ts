@@ -11,11 +11,8 @@ import dns from "node:dns"
 const open = new Map<string, Promise<ReadonlyArray<string> | Error>>()
 
 /** Resolves to the name's addresses, or to an Error. Never rejects. */
-export const lookUp = (name: string): Promise<ReadonlyArray<string> | Error> => {
-  const lookup = open.get(name) ?? ask(name).finally(() => open.delete(name))
-  open.set(name, lookup)
-  return lookup
-}
+export const lookUp = (name: string): Promise<ReadonlyArray<string> | Error> =>
+  open.getOrInsertComputed(name, () => ask(name).finally(() => open.delete(name)))
 
 const codeOf = (cause: unknown): unknown => (cause instanceof Error && "code" in cause ? cause.code : cause)
 

@@ -56,11 +56,8 @@ const findEnds = ({ ca, cert }: Certificates): ReadonlyArray<CertificateEnd> => 
 
 const known = new WeakMap<Certificates, ReadonlyArray<CertificateEnd>>()
 
-export const certificateEnds = (certificates: Certificates): ReadonlyArray<CertificateEnd> => {
-  const ends = known.get(certificates) ?? findEnds(certificates)
-  known.set(certificates, ends)
-  return ends
-}
+export const certificateEnds = (certificates: Certificates): ReadonlyArray<CertificateEnd> =>
+  known.getOrInsertComputed(certificates, () => findEnds(certificates))
 
 export interface EndWarning {
   readonly isUrgent: boolean

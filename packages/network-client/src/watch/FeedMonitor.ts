@@ -119,8 +119,7 @@ export class FeedMonitor {
           feed.move()
           continue
         }
-        const regions = quiet.get(connection.storeId) ?? new Map<RegionId, Feeds>()
-        quiet.set(connection.storeId, regions)
+        const regions = quiet.getOrInsertComputed(connection.storeId, () => new Map<RegionId, Feeds>())
         const same = regions.get(region.id)
         if (same === undefined) regions.set(region.id, [feed])
         else same.push(feed)

@@ -51,8 +51,7 @@ export class SpanFinder {
 
   findLater(span: Span, schedule: BackoffSchedule, minimumMs = 0): void {
     if (schedule === backoffs.regionMiss) this.onMiss(span)
-    const backoff = this.backoffOf.get(span) ?? new Backoff()
-    this.backoffOf.set(span, backoff)
+    const backoff = this.backoffOf.getOrInsertComputed(span, () => new Backoff())
     const waitMs = Math.max(minimumMs, backoff.next(schedule, this.parts.random()))
     const attempt = this.attempts.get(span)
     const again = () => {

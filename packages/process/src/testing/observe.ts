@@ -45,8 +45,7 @@ export const awaitReplicated = async (stores: ReadonlyArray<ObservedStore>): Pro
         )
       if (!isWhole) return false
       const applied = replicas.map(({ applied_index }) => applied_index)
-      const goal = goals.get(id) ?? Math.max(...applied)
-      goals.set(id, goal)
+      const goal = goals.getOrInsertComputed(id, () => Math.max(...applied))
       return Math.min(...applied) >= goal
     }
     return ids.size > 0 && [...ids].map(isReplicated).every(Boolean) ? true : undefined

@@ -49,11 +49,7 @@ const caller = (): Incarnation => {
  */
 const handleOf = <A extends object>(make: (incarnation: Incarnation) => A): A => {
   const made = new WeakMap<Incarnation, A>()
-  const of = (incarnation: Incarnation): A => {
-    const target = made.get(incarnation) ?? make(incarnation)
-    made.set(incarnation, target)
-    return target
-  }
+  const of = (incarnation: Incarnation): A => made.getOrInsertComputed(incarnation, () => make(incarnation))
   const get = (_: object, name: string | symbol): unknown => {
     // `await` reads `then` to detect a promise, even after the run has ended.
     if (name === "then") return undefined

@@ -46,8 +46,7 @@ export class RandomBytes {
   }
 
   private outlivesRuns(view: ArrayBufferView): boolean {
-    const run = runs.get(this.world) ?? {}
-    runs.set(this.world, run)
+    const run = runs.getOrInsertComputed(this.world, () => ({}))
     if (!firstRunOf.has(view)) firstRunOf.set(view, run)
     return firstRunOf.get(view) !== run
   }
@@ -56,9 +55,7 @@ export class RandomBytes {
     const { name, streams, world } = this
     if (this.streamsAtMs !== world.nowMs) streams.clear()
     this.streamsAtMs = world.nowMs
-    const stream = streams.get(size) ?? world.rng(`${name} ${size} ${world.nowMs}`)
-    streams.set(size, stream)
-    return stream
+    return streams.getOrInsertComputed(size, () => world.rng(`${name} ${size} ${world.nowMs}`))
   }
 }
 

@@ -161,12 +161,7 @@ export class Regions {
   }
 
   private storeRegions(storeId: StoreId): StoreRegions {
-    let found = this.byStore.get(storeId)
-    if (found === undefined) {
-      found = emptyStoreRegions()
-      this.byStore.set(storeId, found)
-    }
-    return found
+    return this.byStore.getOrInsertComputed(storeId, emptyStoreRegions)
   }
 
   /** Compares the three indexes, for tests and the simulator. */

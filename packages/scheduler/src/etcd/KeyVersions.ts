@@ -161,8 +161,7 @@ export class KeyVersions {
   /** Adds the newest version of a key. */
   private push(version: mvccpb.KeyValue): void {
     const name = nameOf(version.key)
-    const versions = this.versions.get(name) ?? []
-    this.versions.set(name, versions)
+    const versions = this.versions.getOrInsert(name, [])
     this.countReplaced(versions.at(-1), 1)
     versions.push(version)
     this.countNewest(version, 1)

@@ -86,8 +86,7 @@ const addRecord = (all: GcRecords, key: string, text: string): void => {
   if (key === "gc/resolved-ts") all.resolvedTs = BigInt(text)
   const [, id, name = ""] = /^gc\/keyspace\/(\d+)\/(.*)$/s.exec(key) ?? []
   if (id === undefined) return
-  const keyspace = all.keyspaces.get(Number(id)) ?? noKeyspaceRecords()
-  all.keyspaces.set(Number(id), keyspace)
+  const keyspace = all.keyspaces.getOrInsertComputed(Number(id), noKeyspaceRecords)
   if (name === "safe-point") keyspace.gcSafePoint = BigInt(text)
   else if (name === "txn-safe-point") keyspace.txnSafePoint = BigInt(text)
   else if (name.startsWith("barrier/")) {

@@ -189,8 +189,7 @@ export const makeResourceGroups = (etcd: EtcdService, records: Records): Resourc
     }
     yield* report(keyspaceId, name, request.consumptionSinceLastRequest)
     if (request.isBackground) return undefined
-    const bucket = buckets.get(key) ?? new TokenBucket()
-    buckets.set(key, bucket)
+    const bucket = buckets.getOrInsertComputed(key, () => new TokenBucket())
     const items = request.request?.case === "ruItems" ? request.request.value.requestRU : []
     const now = yield* nowMs
     return resource_manager.TokenBucketResponse.create({

@@ -135,11 +135,7 @@ export const withPeerIds = (steps: ReadonlyArray<OperatorStep>, allocId: () => n
   const given = new Map<StoreId, PeerId>()
   const fill = <R extends ReplicaId>(replica: R): R => {
     if (replica.peerId !== 0) return replica
-    let id = given.get(replica.storeId)
-    if (id === undefined) {
-      id = allocId()
-      given.set(replica.storeId, id)
-    }
+    const id = given.getOrInsertComputed(replica.storeId, () => allocId())
     return { ...replica, peerId: id }
   }
   return steps.map((step) => {
@@ -173,14 +169,15 @@ export const addSpaceChanges = (operator: Operator, region: RegionInfo, into: Ma
 
 /** Adds the effects of the operator's unfinished steps to `into`. */
 export const addInfluence = (operator: Operator, region: RegionInfo, into: Map<StoreId, Influence>): void => {
-  const of = (storeId: StoreId): Influence => {
-    let found = into.get(storeId)
-    if (found === undefined) {
-      found = { leaders: 0, regions: 0, regionScore: 0, arriving: 0, leaderLoad: 0, writeLoad: 0 }
-      into.set(storeId, found)
-    }
-    return found
-  }
+  const of = (storeId: StoreId): Influence =>
+    into.getOrInsertComputed(storeId, () => ({
+      leaders: 0,
+      regions: 0,
+      regionScore: 0,
+      arriving: 0,
+      leaderLoad: 0,
+      writeLoad: 0
+    }))
   const score = regionScoreOf(region)
   for (let at = operator.currentStep; at < operator.steps.length; at++) {
     const step = operator.steps[at]!

@@ -45,8 +45,7 @@ export const makeFileHandler = (load: (() => Promise<DashboardFiles>) | undefine
       files ??= yield* Effect.promise(load)
       const file = find(request.path)
       if (file === undefined) return text(`there is no file ${request.path}\n`, 404)
-      const etag = etags.get(file) ?? etagOf(file.body)
-      etags.set(file, etag)
+      const etag = etags.getOrInsertComputed(file, () => etagOf(file.body))
       const headers = {
         ...securityHeaders,
         etag,

@@ -37,11 +37,10 @@ export class PdCounts {
 
   onEvent(event: ProcessEvent): void {
     if (event.type !== "OperatorStarted" && event.type !== "OperatorEnded") return
-    let counts = this.operators.get(event.desc)
-    if (counts === undefined) {
-      counts = { events: new Map(), durations: operatorHistogram() }
-      this.operators.set(event.desc, counts)
-    }
+    const counts = this.operators.getOrInsertComputed(event.desc, () => ({
+      events: new Map(),
+      durations: operatorHistogram()
+    }))
     const name = event.type === "OperatorStarted" ? "create" : outcomes[event.outcome]
     counts.events.set(name, (counts.events.get(name) ?? 0) + 1)
     if (name === "finish" && event.type === "OperatorEnded") counts.durations.observe(event.elapsedMs)

@@ -33,9 +33,7 @@ export class History {
     const key = cf === "" ? ofKey : `${cf} ${ofKey}`
     this.operations++
     if (entry.returned === Number.POSITIVE_INFINITY) this.unknown++
-    const known = this.byKey.get(key)
-    if (known === undefined) this.byKey.set(key, [entry])
-    else known.push(entry)
+    this.byKey.getOrInsert(key, []).push(entry)
   }
 
   check(world: { fail(message: string): void }): void {

@@ -107,12 +107,11 @@ export class Replicas implements Checker {
   }
 
   private shownOf(regionId: number): Shown {
-    let shown = this.shown.get(regionId)
-    if (shown === undefined) {
-      shown = { entries: new Map(), applied: new Map(), states: new Map() }
-      this.shown.set(regionId, shown)
-    }
-    return shown
+    return this.shown.getOrInsertComputed(regionId, () => ({
+      entries: new Map(),
+      applied: new Map(),
+      states: new Map()
+    }))
   }
 
   private compareLog(
@@ -132,11 +131,7 @@ export class Replicas implements Checker {
       hash.add(entry.data)
       const content: Content = { kind, hash: hash.value() }
       this.entriesCompared++
-      let ofTerm = shown.entries.get(term)
-      if (ofTerm === undefined) {
-        ofTerm = new Map()
-        shown.entries.set(term, ofTerm)
-      }
+      const ofTerm = shown.entries.getOrInsertComputed(term, () => new Map())
       const same = ofTerm.get(index)
       if (same === undefined) ofTerm.set(index, content)
       else if (same.kind !== kind || same.hash !== content.hash) {

@@ -99,20 +99,17 @@ export class LateMessages {
   }
 
   private keep(frame: RaftFrame, message: Message): void {
-    const ofSender = entryOf(this.latest, message.fromPeer?.id ?? 0, () => new Map<number, ReadonlyArray<Message>>())
+    const ofSender = this.latest.getOrInsertComputed(
+      message.fromPeer?.id ?? 0,
+      () => new Map<number, ReadonlyArray<Message>>()
+    )
     const toId = message.toPeer?.id ?? 0
     // Keep-alive messages belong to no peer.
     const preceding = toId === 0 ? [] : (ofSender.get(toId) ?? [])
     ofSender.set(toId, [...preceding.slice(1 - precedingMax), message])
-    const kinds = entryOf(this.kept, frame.to, () => new Map<number, Array<Sent>>())
-    const kept = entryOf(kinds, LateMessages.kindOf(message), (): Array<Sent> => [])
+    const kinds = this.kept.getOrInsertComputed(frame.to, () => new Map<number, Array<Sent>>())
+    const kept = kinds.getOrInsertComputed(LateMessages.kindOf(message), (): Array<Sent> => [])
     // The first slot is never replaced, so that the oldest message of a frequent kind can still arrive.
     kept[kept.length < keptMax ? kept.length : this.rng.between(1, keptMax - 1)] = { frame, message, preceding }
   }
-}
-
-const entryOf = <K, V>(map: Map<K, V>, key: K, create: () => V): V => {
-  const value = map.get(key) ?? create()
-  map.set(key, value)
-  return value
 }

@@ -75,9 +75,7 @@ export class ReplyPort {
   }
 
   private clientOf(from: Host): ReplyClient {
-    const client = this.clients.get(from) ?? this.memory.client(from.name, (line) => this.world.log(line))
-    this.clients.set(from, client)
-    return client
+    return this.clients.getOrInsertComputed(from, () => this.memory.client(from.name, (line) => this.world.log(line)))
   }
 
   /**

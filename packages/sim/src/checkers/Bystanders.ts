@@ -66,9 +66,7 @@ export class Bystanders {
 
   /** Records a sighting. The sightings of each group must be recorded in chronological order. */
   see(group: string, sighting: Sighting): void {
-    const known = this.sightings.get(group)
-    if (known === undefined) this.sightings.set(group, [sighting])
-    else known.push(sighting)
+    this.sightings.getOrInsert(group, []).push(sighting)
   }
   add(call: Call): void {
     this.calls.push(call)

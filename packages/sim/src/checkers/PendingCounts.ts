@@ -12,8 +12,7 @@ export class PendingCounts {
    */
   look(owner: string, counts: Iterable<readonly [name: string, count: number]>): string | undefined {
     let why: string | undefined
-    const wereZero = this.wereZero.get(owner) ?? new Set()
-    this.wereZero.set(owner, wereZero)
+    const wereZero = this.wereZero.getOrInsertComputed(owner, () => new Set())
     for (const [name, count] of counts) {
       if (count === 0) wereZero.add(name)
       else if (!wereZero.has(name)) why ??= `${owner} ${name}: ${count}`

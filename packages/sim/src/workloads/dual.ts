@@ -122,9 +122,7 @@ class Owner implements Acting {
   }
 
   private of(kind: Kind, key: string): Possible {
-    const known = this.possible.get(`${kind} ${key}`) ?? { last: undefined, unknown: new Set() }
-    this.possible.set(`${kind} ${key}`, known)
-    return known
+    return this.possible.getOrInsertComputed(`${kind} ${key}`, () => ({ last: undefined, unknown: new Set() }))
   }
 
   private judge(kind: Kind, key: string, found: Value): void {

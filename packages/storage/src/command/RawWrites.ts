@@ -104,9 +104,7 @@ export class RawWrites implements RegionObserver, WriteObserver {
   }
 
   private listOf(regionId: RegionId): List {
-    const list = this.lists.get(regionId) ?? { sinceIndex: 0, entries: [] }
-    this.lists.set(regionId, list)
-    return list
+    return this.lists.getOrInsertComputed(regionId, () => ({ sinceIndex: 0, entries: [] }))
   }
 
   /** Lists the keys of the write. Returns false if it cannot: lists have only keys of the usual column family. */

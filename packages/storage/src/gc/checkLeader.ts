@@ -39,9 +39,7 @@ export const confirmLeaders = Effect.fnUntraced(function* (
     const info = { regionId: region.id, peerId, term, regionEpoch: epochOf(region), readState: undefined }
     for (const peer of region.peers) {
       if (peer.id === peerId || !isVoter(peer)) continue
-      const known = questions.get(peer.storeId)
-      if (known === undefined) questions.set(peer.storeId, [info])
-      else known.push(info)
+      questions.getOrInsert(peer.storeId, []).push(info)
     }
   }
   const votes = new Map<RegionId, number>()

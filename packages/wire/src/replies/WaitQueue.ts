@@ -221,11 +221,6 @@ export class WaitQueue {
   }
 
   private lineOf(client: Client): Line {
-    let line = this.lines.get(client)
-    if (line === undefined) {
-      line = { client, waiters: new Set(), reserving: 0, lastArrival: 0 }
-      this.lines.set(client, line)
-    }
-    return line
+    return this.lines.getOrInsertComputed(client, () => ({ client, waiters: new Set(), reserving: 0, lastArrival: 0 }))
   }
 }

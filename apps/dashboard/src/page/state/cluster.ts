@@ -88,11 +88,7 @@ const indexes = new WeakMap<ReadonlyArray<RegionRow>, Map<number, number>>()
 
 /** The position of a region in key order, or -1. */
 export const positionOf = (regions: ReadonlyArray<RegionRow>, id: number): number => {
-  let index = indexes.get(regions)
-  if (index === undefined) {
-    index = new Map(regions.map((region, at) => [region.id, at]))
-    indexes.set(regions, index)
-  }
+  const index = indexes.getOrInsertComputed(regions, () => new Map(regions.map((region, at) => [region.id, at])))
   return index.get(id) ?? -1
 }
 

@@ -65,11 +65,8 @@ export const replayAlone = (
   wasClosed: boolean
 ): Replay => {
   const groups = new Map<number, Group>()
-  const groupOf = (id: number): Group => {
-    const group = groups.get(id) ?? { truncated: 0, reached: 0, gapsBefore: 0, entries: new Map() }
-    groups.set(id, group)
-    return group
-  }
+  const groupOf = (id: number): Group =>
+    groups.getOrInsertComputed(id, () => ({ truncated: 0, reached: 0, gapsBefore: 0, entries: new Map() }))
   for (const [key, value] of records) {
     const { regionId = 0, tail } = parseRegionKey(key) ?? {}
     if (tail === "state") groupOf(regionId).state = decodeRegionState(regionId, value)

@@ -146,8 +146,7 @@ class TikvStream {
       else if (event?.case === "entries") {
         event = { case: "entries", value: { entries: event.value.entries.map((row) => this.withValue(route, row)) } }
       }
-      const own = byUser.get(route.user) ?? []
-      byUser.set(route.user, own)
+      const own = byUser.getOrInsert(route.user, [])
       own.push({ ...one, requestId: route.ownId, event })
     }
     for (const [user, events] of byUser) {

@@ -65,8 +65,7 @@ export class VotePromises implements Checker {
   }
 
   private onHeartbeat(leaderId: number, message: eraftpb.Message, leader: Host): void {
-    const rounds = this.rounds.get(leaderId) ?? []
-    this.rounds.set(leaderId, rounds)
+    const rounds = this.rounds.getOrInsert(leaderId, [])
     const last = rounds.at(-1)
     if (last !== undefined && isRoundOf(last, message)) return
     if (rounds.length === roundsMax) rounds.shift()

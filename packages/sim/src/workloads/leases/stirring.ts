@@ -80,8 +80,7 @@ export const beginStirring = (run: Run, weights: Weights, aim: "stores" | "sched
   }
   const onEvent = (type: string | number, host: Host | undefined, regionId: number | undefined): void => {
     if (isOver || !processes.some((one) => one.host === host)) return
-    const chance = chances.get(type) ?? rng.pick([0, 0.1, 0.6])
-    chances.set(type, chance)
+    const chance = chances.getOrInsertComputed(type, () => rng.pick([0, 0.1, 0.6]))
     const target = (): Target => targetAt(host, aim === "stores" ? (regionId ?? someRegionId()) : undefined)
     // Replays do not prevent progress, so they are not counted.
     if (rng.chance(chance)) world.after(0, undefined, () => act("replay", target()))
