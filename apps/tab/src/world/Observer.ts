@@ -163,7 +163,6 @@ export class Observer implements Checker {
         id: store.storeId,
         phase: store.wanted || store.host.phase !== "down" ? store.host.phase : "absent",
         isPaused: store.host.paused,
-        hasRotted: store.disk.hasRotted,
         ...this.troubleOf(store),
         peers:
           store.running?.router

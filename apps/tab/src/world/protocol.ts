@@ -40,7 +40,6 @@ export interface StageStore {
   readonly isCut: boolean
   readonly isSlow: boolean
   readonly isPaused: boolean
-  readonly hasRotted: boolean
   readonly peers: ReadonlyArray<{ readonly regionId: number; readonly role: string; readonly term: number }>
 }
 

@@ -5,7 +5,7 @@
  * that other frames need not wait for the whole chunk.
  */
 import { type RouterService, TransportError, type TransportService } from "@reefkv/core"
-import { decode, encode, raft_serverpb, type StoreId, tikvpb } from "@reefkv/wire"
+import { concatBytes, decode, encode, raft_serverpb, type StoreId, tikvpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Queue, Stream } from "effect"
 import type { Host } from "../world/Host.ts"
 import { markAlso, markOfText } from "../world/Trace.ts"
@@ -231,7 +231,7 @@ export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Re
       else {
         one.onBytes?.()
         one.parts.push(bytes.slice(4))
-        if (isLast) Queue.offerUnsafe(one.queue, joined(one.parts.splice(0)))
+        if (isLast) Queue.offerUnsafe(one.queue, concatBytes(...one.parts.splice(0)))
         reply(new Uint8Array(0))
       }
     }
@@ -276,16 +276,6 @@ export const snapshotHandlers = (host: Host, router: RouterService): Readonly<Re
       }
     }
   }
-}
-
-const joined = (parts: ReadonlyArray<Uint8Array>): Uint8Array => {
-  const whole = new Uint8Array(parts.reduce((bytes, { length }) => bytes + length, 0))
-  let at = 0
-  for (const part of parts) {
-    whole.set(part, at)
-    at += part.length
-  }
-  return whole
 }
 
 const reasonOf = (cause: Cause.Cause<{ readonly reason: string }>): string => {

@@ -43,13 +43,7 @@ import {
 
 /** The data directory does not fit the scheduler or the configuration. The store must not start. */
 export class BootstrapError extends Data.TaggedError("BootstrapError")<{
-  readonly reason:
-    | "clusterMismatch"
-    | "schedulerRefused"
-    | "foreignData"
-    | "otherApiVersion"
-    | "missingFiles"
-    | "olderScheduler"
+  readonly reason: "clusterMismatch" | "foreignData" | "otherApiVersion" | "missingFiles" | "olderScheduler"
   readonly message: string
 }> {}
 
