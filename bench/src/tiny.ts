@@ -35,6 +35,7 @@ export const tinyOptions = {
   failover: "--kills 1 --stops 0 --freezes 0 --starts 0 --rounds 0",
   grow: "--megabytes 8 --region-megabytes 1",
   steady: "--sizes 100,1000 --seconds 0.4",
+  bulk: "--only delete-parents,expiry --records 100 --rounds 1",
   backup: "--only restore --megabytes 0.1",
   app: "--suites embedded,order-entry --sizes 100 --clear-size 20 --scale 0.001"
 } as const

@@ -4,6 +4,8 @@ import { appDefaults } from "./app/app.ts"
 import { pairedDefaults } from "./app/paired/pairedPlans.ts"
 import { appRows, appSystems, clearSizeMax, defaultSizeOf, onRequest, suiteNames } from "./app/suites.ts"
 import { backupDefaults } from "./backup/backup.ts"
+import { bulkDefaults } from "./bulk/bulk.ts"
+import { bulkCases } from "./bulk/cases.ts"
 import { burstDefaults, burstNames } from "./burst/burst.ts"
 import { clusterDefaults } from "./cluster/cluster.ts"
 import { systemNames } from "./cluster/systems.ts"
@@ -238,6 +240,14 @@ grow
   --megabytes N          rows of the embedded database that becomes three instances (default ${growDefaults.megabytes})
   --region-megabytes N   the size in MiB into which the nodes split regions, to scale a small run down
   --engine NAME          sqlite or rocksdb (default ${growDefaults.engine})
+
+bulk
+  --only LIST            of ${bulkCases.join(", ")} (default all)
+  --records N            orders (default ${bulkDefaults.rows})
+  --rounds N             (default ${bulkDefaults.rounds})
+  --rate N               other calls a second during the work, whose latency is reported (default: none)
+  --against DIR          another checkout, or the folder of a built or installed package
+  --package DIR          measures this built or installed package in place of this checkout
 
 steady
   --sizes LIST           rows of the embedded databases that get ten calls a second (default ${steadyLoadDefaults.sizes.join(",")})

@@ -59,6 +59,7 @@ const checks = {
   failover: ({ results }) =>
     expect(results.pauses[0]).toMatchObject({ system: "ReefKV", signal: "SIGKILL", errors: [] }),
   steady: ({ results }) => expectRows(results, 2, (row) => row.percentOfCore > 0),
+  bulk: ({ results }) => expectRows(results, 2, ({ costs }) => costs[0][0].cpuMs > 0),
   backup: ({ rows }) => expectRows(rows, 2, ([, figure]) => figure > 0),
   app: ({ results: [{ plan, systems }, orderEntry] }, output) => {
     for (const system of orderEntry.systems)
