@@ -1,14 +1,18 @@
 /**
- * Splits a restore's writes into small transactions. A small transaction commits in one phase, with a single Raft entry
- * and no locks to write and remove.
+ * Splits a restore's writes into transactions that can commit in one phase, with a single Raft entry and no locks to
+ * write and remove. TiKV commits only small transactions that way, and ReefKV also a whole batch.
  */
-import { requestBytesMax, smallBytesMax, smallKeysMax } from "@reefkv/client/internal"
+import { onePhaseBytesMax, onePhaseKeysMax, requestBytesMax, smallBytesMax, smallKeysMax } from "@reefkv/client/internal"
 import type { Item } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 
 export const smallAtOnce = 8
 
-export const inSmallParts = (items: ReadonlyArray<Item>): ReadonlyArray<ReadonlyArray<Item>> => {
+export const inSmallParts = (items: ReadonlyArray<Item>, isTikv: boolean): ReadonlyArray<ReadonlyArray<Item>> => {
+  const keysMax = isTikv ? smallKeysMax : onePhaseKeysMax
+  // Leave half of a one-phase commit for the overhead of each key.
+  const bytesMax = isTikv ? requestBytesMax : onePhaseBytesMax / 2
+  const keyBytesMax = isTikv ? smallBytesMax : bytesMax
   const parts: Array<Array<Item>> = []
   let part: Array<Item> | undefined
   let keyBytes = 0
@@ -17,7 +21,7 @@ export const inSmallParts = (items: ReadonlyArray<Item>): ReadonlyArray<Readonly
     const size = item.key.length + (item.value?.length ?? 0)
     bytes += size
     keyBytes += item.key.length
-    if (part === undefined || part.length === smallKeysMax || keyBytes > smallBytesMax || bytes > requestBytesMax) {
+    if (part === undefined || part.length === keysMax || keyBytes > keyBytesMax || bytes > bytesMax) {
       part = []
       parts.push(part)
       keyBytes = item.key.length
