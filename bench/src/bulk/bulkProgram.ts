@@ -1,6 +1,5 @@
 /** One step of bulk.ts, on Node. It prepares a template, or measures a case and prints its cost as JSON. */
 import { createHash } from "node:crypto"
-import { monitorEventLoopDelay } from "node:perf_hooks"
 import { setTimeout as sleep } from "node:timers/promises"
 import type * as Reefkv from "reefkv"
 import { z } from "zod"
@@ -13,6 +12,7 @@ const putRows = 2_000
 const updatedRows = 500
 const hourMs = 3_600_000
 const pollMs = 100
+const tickMs = 5
 
 const { backup, directory, module, rate, rows, settleMs, step }: BulkTask = JSON.parse(process.argv[2]!)
 const { collection, open, unchecked }: typeof Reefkv = await import(module)
@@ -74,14 +74,8 @@ const work: Record<BulkCase, () => Promise<unknown>> = {
   "delete-prefix": () => table.list({ prefix }).delete(),
   "delete-index": () => table.by("status", "paid").delete(),
   "clear-prefix": () => table.clear({ prefix }),
-  update: () => {
-    const paid = table.by("status", "paid")
-    // Release 0.13 refuses the option, and chooses its batches itself.
-    return paid.patch({ status: "done" }, { batchSize: updatedRows }).catch((error: Reefkv.KvError) => {
-      if (error.reason !== "invalid-argument") throw error
-      return paid.patch({ status: "done" })
-    })
-  },
+  // Release 0.13 warns of the option, and chooses its batches itself.
+  update: () => table.by("status", "paid").patch({ status: "done" }, { batchSize: updatedRows }),
   expiry: async () => {
     // The cleanup deletes the expiry entry with the latest time last; see docs/formats.md.
     const entries = { prefix: Uint8Array.of(2, 0, 0x15, 2), reverse: true, limit: 1 }
@@ -115,9 +109,26 @@ const startOtherCalls = (): (() => Promise<BulkCost["otherMs"]>) => {
   }
 }
 
+/** Measures the main thread's CPU time between the ticks of a timer, which other processes do not add to. */
+const watchHolds = (): (() => Promise<number>) => {
+  let [last, longestMs] = [process.threadCpuUsage(), 0]
+  const timer = setInterval(() => {
+    const { system, user } = process.threadCpuUsage(last)
+    last = process.threadCpuUsage()
+    longestMs = Math.max(longestMs, (system + user) / 1_000)
+  }, tickMs)
+  return async () => {
+    await sleep(tickMs)
+    clearInterval(timer)
+    return longestMs
+  }
+}
+
 const digestOfRows = async (): Promise<string> => {
   await using again = await open(directory, { timeoutMs: 120_000 })
-  const definition = (step === "migration" ? migrated : step === "default-index" ? withDefault : orders) as typeof orders
+  const definition = (
+    step === "migration" ? migrated : step === "default-index" ? withDefault : orders
+  ) as typeof orders
   const hash = createHash("sha1")
   for await (const pair of again.in(definition).list()) hash.update(JSON.stringify(pair))
   const report = await again.checkIndexes(definition)
@@ -130,18 +141,17 @@ const measure = async (name: BulkCase): Promise<BulkCost> => {
   const hasOthers = rate > 0 && name !== "restore"
   if (hasOthers) await db.in(visits).put([-1], 0)
   if (name !== "expiry") await sleep(settleMs)
-  const delays = monitorEventLoopDelay({ resolution: 4 })
-  delays.enable()
+  const endHolds = watchHolds()
   const endOthers = hasOthers ? startOtherCalls() : undefined
   const [before, startMs] = [process.cpuUsage(), performance.now()]
   await work[name]()
   const otherMs = await endOthers?.()
-  delays.disable()
+  const longestHoldMs = await endHolds()
   // Count the close, because the store puts off work until then.
   await db.close()
   const [{ system, user }, wallMs] = [process.cpuUsage(before), performance.now() - startMs]
   const cpuMs = (system + user) / 1_000
-  return { cpuMs, wallMs, longestHoldMs: delays.max / 1e6, otherMs, digest: await digestOfRows() }
+  return { cpuMs, wallMs, longestHoldMs, otherMs, digest: await digestOfRows() }
 }
 
 if (step in prepare) {

@@ -76,6 +76,9 @@ export class PromisedTransaction implements StoreTransaction {
   get winnerCommitTs(): bigint | undefined {
     return this.txn.winnerCommitTs
   }
+  get writtenKeyCount(): number {
+    return this.txn.writtenKeyCount
+  }
   getNow(key: Bytes): FoundNow | undefined {
     return this.txn.getNow(key)
   }

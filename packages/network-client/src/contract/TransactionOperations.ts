@@ -17,6 +17,7 @@ export interface TransactionOperations {
   readonly conflictingRead: Uint8Array | undefined
   /** The commit timestamp of the last write that an earlier attempt has conflicted with, if it is known. */
   readonly winnerCommitTs: bigint | undefined
+  readonly writtenKeyCount: number
   /** Works like `getNow`, without a copy. The caller must not change the value. */
   viewNow(key: Uint8Array): FoundNow | undefined
   /**

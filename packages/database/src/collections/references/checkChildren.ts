@@ -1,20 +1,26 @@
 /**
- * Checks that deleted rows have no children. It probes one key range per row and reference, and makes the commit depend
- * on that range having no live child.
+ * Checks that deleted rows have no children. It probes one key range per row and reference. If it can, it first reads
+ * the span of all those ranges, and probes only the rows that have an entry there. Few reads let the commit have one
+ * phase.
+ *
+ * Invariant: the range of each deleted row lies in a read that the commit checks, with either isolation. A child that
+ * commits first adds a key to that read, so the delete runs again. A child that commits later finds its parent gone
+ * (checkParents.ts). The child's writer takes no part in the choice of the reads, so it can be of any release.
  */
 import type { StoreTransaction } from "@reefkv/client/facade"
 import {
   describeKey,
   indexOf,
   join,
+  type Range,
   restOf,
   rowKeyOf,
   sharedRowsOf,
   tuplesWith,
   unpackKey
 } from "@reefkv/format/internal"
-import { mapKey } from "@reefkv/wire"
-import { CollectionError, errorIn, explainMissingRight } from "../../errors/errors.ts"
+import { compareBytes, mapKey } from "@reefkv/wire"
+import { CollectionError, errorIn, explainMissingRight, isOutsideRights } from "../../errors/errors.ts"
 import { type Reader, read, smallReadMax, storable } from "../../store/read.ts"
 import { rowIn } from "../../store/storedRows.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
@@ -32,12 +38,19 @@ const probesMax = 32
  * many keys would.
  */
 const keysPerProbe = 4
+/** Fewer rows get only their own probes, which then cost little more than the two reads of a span. */
+const spanRowsMin = 8
 
+/**
+ * `isOwn` means that the transaction was begun only for this call. A program's transaction reads no span, because a
+ * new child of another parent would make its function run again.
+ */
 export const checkChildren = async (
   txn: StoreTransaction,
   target: Target,
   links: Links,
-  deleted: Deleted
+  deleted: Deleted,
+  isOwn: boolean
 ): Promise<void> => {
   const parents = [...deleted.values()]
   const incoming = await incomingReferences(target, links, parents[0] as Uint8Array)
@@ -45,9 +58,15 @@ export const checkChildren = async (
   // find children that were added after the snapshot.
   for (const { limit } of incoming) txn.limitCommit(limit)
   txn.allowTimeFor(keysPerProbe * parents.length * incoming.length, 0)
-  const probes = parents.flatMap((packed) => incoming.map((from) => ({ packed, from })))
+  // After a conflict on a read, probe each row, so that steady writers of other parents' children cannot starve the call.
+  const ascending = isOwn && txn.conflictingRead === undefined ? inKeyOrder(parents) : undefined
   const [view, slices] = [txn.recordedView(), new TimeSlices()]
   try {
+    const suspects: Array<ReadonlySet<Uint8Array> | undefined> = []
+    for (const from of incoming) suspects.push(ascending && (await parentsWithEntries(txn, view, from, ascending)))
+    const probes = parents.flatMap((packed) =>
+      incoming.filter((_, i) => suspects[i]?.has(packed) ?? true).map((from) => ({ packed, from }))
+    )
     for (let at = 0; at < probes.length; at += probesMax) {
       if (at > 0) await slices.before(probesMax)
       const running = probes.slice(at, at + probesMax).map(async ({ from, packed }) => {
@@ -61,6 +80,54 @@ export const checkChildren = async (
   } finally {
     view.release()
   }
+}
+
+/**
+ * Returns the keys in ascending order, if they are enough for a span and are sorted in either direction. The spans of
+ * unsorted pages would overlap, so that each page would pass over the same deleted entries again.
+ */
+const inKeyOrder = (parents: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> | undefined => {
+  if (parents.length < spanRowsMin) return undefined
+  const keys = compareBytes(parents[0]!, parents[1]!) < 0 ? parents : parents.toReversed()
+  return keys.every((key, i) => i === 0 || compareBytes(keys[i - 1]!, key) < 0) ? keys : undefined
+}
+
+const childrenOf = ({ child, index }: IncomingReference, parent: Uint8Array): Range =>
+  storable(tuplesWith(join(index === undefined ? sharedRowsOf(child) : indexOf(child, index), parent)))
+
+/**
+ * Reads the span from the first parent's children to the last one's through `view`, and returns the parents that have
+ * an entry. Returns undefined without a read of `view` if the span has too many entries, or may not be read.
+ */
+const parentsWithEntries = async (
+  txn: StoreTransaction,
+  view: Reader,
+  from: IncomingReference,
+  ascending: ReadonlyArray<Uint8Array>
+): Promise<ReadonlySet<Uint8Array> | undefined> => {
+  const [{ start }, { end }] = [childrenOf(from, ascending[0]!), childrenOf(from, ascending.at(-1)!)]
+  const span = { start, end, limit: Math.min(smallReadMax, ascending.length), keysOnly: true }
+  // Look without a record first, because a span that turns out to be useless must cause no conflict.
+  const unrecorded = txn.unrecordedView()
+  try {
+    if ((await unrecorded.scan(span).toArray()).length === span.limit) return undefined
+  } catch (error) {
+    // The rights can cover the children of each parent, but not the keys between them.
+    if (isOutsideRights(error)) return undefined
+    throw error
+  } finally {
+    unrecorded.release()
+  }
+  const entries = await view.scan(span).toArray()
+  const found = new Set<Uint8Array>()
+  let at = 0
+  for (const parent of ascending) {
+    if (at === entries.length) break
+    const range = childrenOf(from, parent)
+    while (at < entries.length && compareBytes(entries[at]![0], range.start) < 0) at += 1
+    if (at < entries.length && compareBytes(entries[at]![0], range.end) < 0) found.add(parent)
+  }
+  return found
 }
 
 /**
@@ -94,11 +161,12 @@ const incomingReferences = async (
  */
 const firstChild = async (
   view: Reader,
-  { child, index }: IncomingReference,
+  from: IncomingReference,
   parent: Uint8Array,
   deleted: Deleted
 ): Promise<Uint8Array | undefined> => {
-  let range = storable(tuplesWith(join(index === undefined ? sharedRowsOf(child) : indexOf(child, index), parent)))
+  const { child, index } = from
+  let range = childrenOf(from, parent)
   for (let limit = 1; ; limit = Math.min(smallReadMax, 4 * limit)) {
     const entries = await read(view, { range, limit, reverse: false })
     const keys = entries.map(([key, value]) => (index === undefined ? key : rowKeyOf(child, value)))

@@ -99,11 +99,12 @@ test("the advice of load works", async () => {
 })
 
 test("with too many references to check, a delete gives advice that works", async () => {
-  await db.in(nodes).putMany(rowsWith(300, { 0: 299, 299: 0 }))
+  // The index on `up` has these rows out of key order, so each row needs its own probe.
+  await db.in(nodes).putMany(Array.from({ length: 300 }, (_, id) => [id, { up: (7 * id) % 300 }]))
   const { readsMax } = readSetBounds
   readSetBounds.readsMax = 200
   try {
-    expect(await errorOf(db.in(nodes).list().delete())).toMatchObject({
+    expect(await errorOf(db.in(nodes).listBy("up").delete())).toMatchObject({
       reason: "has-children",
       message: expect.stringMatching(/one transaction.*db.dropReference/)
     })

@@ -1,0 +1,95 @@
+/** The sizes of the transactions in which a list's `delete` and the cleanup of expired rows work. */
+import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { collection, unchecked } from "../../../../reefkv/src/index.ts"
+import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
+import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
+import { Shapes } from "../../../src/collections/shapes/shapes.ts"
+
+const posts = collection("posts", { key: [Number], value: unchecked(), index: ["tags[]"] })
+const ignore = () => {}
+
+let world: Awaited<ReturnType<typeof virtualStore>>
+let db: ReturnType<typeof world.process>
+/** The keys that each run of a transaction has written. */
+let steps: Array<number>
+let beforeCommit: () => unknown
+beforeEach(async () => {
+  world = await virtualStore()
+  db = world.process()
+  steps = []
+  beforeCommit = ignore
+})
+afterEach(() => world.close())
+
+const transaction = (body, options) =>
+  world.store.transaction(async (txn) => {
+    const result = await body(txn)
+    if (txn.writtenKeyCount === 0) return result
+    steps.push(txn.writtenKeyCount)
+    await beforeCommit()
+    return result
+  }, options)
+
+const fill = async (length: number, value: object, options = {}) => {
+  const rows = Array.from({ length }, (_, id) => [id, { tags: [0], ...value }])
+  await db.in(posts).putMany(rows, options)
+  await world.clock.pause(10)
+}
+const deleting = () => world.process({}, { transaction }).in(posts)
+const sweep = () =>
+  deleteExpired(
+    { ...world.store, transaction },
+    new Shapes(world.store, world.clock, 100, ignore, ignore),
+    0,
+    () => false
+  )
+
+describe.each([
+  ["a delete by key", 128, 2, {}, () => deleting().list().delete()],
+  ["a delete by index", 128, 2, {}, () => deleting().by("tags[]", 0).delete()],
+  ["expiry", 64, 3, { ttl: "1ms" }, sweep]
+])("%s", (_, smallRows, keysOfRow, options, remove) => {
+  const largestStep = async () => {
+    await remove()
+    expect(await db.checkIndexes(posts)).toMatchObject({ rows: 0, entries: 0, faults: 0 })
+    return Math.max(...steps)
+  }
+
+  test("takes large steps on an embedded store", async () => {
+    await fill(1_100, {}, options)
+    expect(await largestStep()).toBe(keysOfRow * (isOnTikv() ? smallRows : 512))
+  })
+
+  test("keeps small steps while the program makes other calls", async () => {
+    await fill(1_200, {}, options)
+    beforeCommit = () => db.in(posts).get(0)
+    // The first calls come too late for the second step.
+    await largestStep()
+    expect(Math.max(...steps.slice(2))).toBeLessThanOrEqual(keysOfRow * smallRows)
+  })
+
+  test("keeps small steps for rows with many entries", async () => {
+    await fill(400, { tags: Array.from({ length: 40 }, (_, tag) => tag) }, options)
+    expect(await largestStep()).toBe((keysOfRow + 39) * smallRows)
+  })
+})
+
+test("a step of expiry ends after a megabyte of large rows, also if small rows came first", async () => {
+  await fill(576, {}, { ttl: "1ms" })
+  const large = Array.from({ length: 30 }, (_, i) => [1_000 + i, { text: "x".repeat(100_000) }])
+  await db.in(posts).putMany(large, { ttl: "1ms" })
+  await world.clock.pause(10)
+  await sweep()
+  expect(steps.slice(-3)).toEqual([22, 22, 16])
+})
+
+test("an error of where leaves no accepted row of a joined page behind", async () => {
+  await fill(600, {})
+  const where = (_, [id]) => {
+    if (id === 500) throw new Error("unexpected row")
+    return true
+  }
+  await expect(deleting().by("tags[]", 0, { where }).delete()).rejects.toMatchObject({ rowsChanged: 500 })
+  expect(await db.in(posts).count()).toBe(100)
+})
