@@ -9,7 +9,7 @@
  *
  * Removing a lock wakes only one request, because its transaction will take the lock and the other requests would wait
  * again. If the key stays free, for example because that client has given up, the next request is woken after
- * `freeMsMax`.
+ * `freeMsMax`. Observers take no lock, so they are all woken, and they are not part of any deadlock.
  *
  * Deadlocks among the waits of this store are found at once. Longer waits are reported to a detector, which finds
  * deadlocks that span stores. The wait of a transaction without locks is not reported, as in TiKV. Such a wait cannot
@@ -50,7 +50,7 @@ export interface WaitEnds {
   readonly refused: (error: errorpb.Error) => void
 }
 
-type Wait = Pick<LockWait<unknown>, "key" | "userKey" | "startTs" | "holders" | "resourceGroupTag" | "isFirstLock">
+type Wait = Omit<LockWait<unknown>, "maxMs" | "onReleased" | "onDeadlock">
 
 interface Waiting {
   readonly regionId: RegionId
@@ -133,7 +133,13 @@ export class LockWaits {
   }
 
   private report(one: Waiting): void {
-    if (this.detector === undefined || one.wait.isFirstLock === true || !this.waiting.has(one)) return
+    if (
+      this.detector === undefined ||
+      one.wait.isFirstLock === true ||
+      one.entries.length === 0 ||
+      !this.waiting.has(one)
+    )
+      return
     one.endReport = this.detector.report(one.entries, (deadlock) => {
       if (this.remove(one)) one.ends.deadlocked(deadlock)
     })
@@ -169,10 +175,13 @@ export class LockWaits {
 
   private releaseOldest(queue: Queue): void {
     queue.isFree = true
+    const observers: Array<Waiting> = []
     let oldest: Waiting | undefined
-    for (const one of queue.waiting) if (oldest === undefined || one.wait.startTs < oldest.wait.startTs) oldest = one
-    if (oldest === undefined) return
-    this.release([oldest])
+    for (const one of queue.waiting) {
+      if (one.wait.isObserver === true) observers.push(one)
+      else if (oldest === undefined || one.wait.startTs < oldest.wait.startTs) oldest = one
+    }
+    this.release(oldest === undefined ? observers : [oldest, ...observers])
     if (queue.waiting.size === 0) return
     const { holders } = queue
     const releaseNext = Effect.sync(() => {
@@ -236,7 +245,8 @@ export class LockWaits {
   }
 }
 
-const entriesOf = ({ holders, resourceGroupTag, startTs, userKey }: Wait): ReadonlyArray<WaitForEntry> => {
+const entriesOf = ({ holders, isObserver, resourceGroupTag, startTs, userKey }: Wait): ReadonlyArray<WaitForEntry> => {
+  if (isObserver === true) return []
   const keyHash = fingerprint64(userKey)
   return holders.map((holderTs) =>
     deadlock.WaitForEntry.create({ txn: startTs, waitForTxn: holderTs, keyHash, key: userKey, resourceGroupTag })

@@ -34,6 +34,8 @@ export interface TxnCommand<Request extends CommandRequest, Response extends Txn
     request: Request,
     keys: ReadonlyArray<MvccKey>
   ) => UnconfirmedCommit<Response> | undefined
+  /** Returns the lock whose removal the request awaits before it runs again. It is asked only if nothing is written. */
+  readonly waitOf?: (request: Request, reply: Response) => Outcome<Response>["wait"]
   /** Returns the mutations of a command that can write values. On a full disk, a request with values is refused. */
   readonly mutationsOf?: (request: Request) => ReadonlyArray<kvrpcpb.Mutation>
   /**
@@ -96,6 +98,7 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
             return {
               reply,
               writes,
+              wait: writes.length === 0 ? command.waitOf?.(request, reply) : undefined,
               commitsAfterTs: isCommitTsCalculated ? startTs : undefined,
               unconfirmed:
                 ts === undefined

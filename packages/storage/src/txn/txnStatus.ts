@@ -1,5 +1,6 @@
 /** KvCheckTxnStatus and KvCheckSecondaryLocks: see mvcc/txnStatus.ts. */
-import { kvrpcpb, services } from "@reefkv/wire"
+import { EMPTY, kvrpcpb, services } from "@reefkv/wire"
+import type { LockWait } from "../command/Command.ts"
 import { lockInfoOf } from "../mvcc/LockRecord.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"
 import { checkSecondaryLocks, checkTxnStatus, type TxnStatus } from "../mvcc/txnStatus.ts"
@@ -33,6 +34,25 @@ const replyOf = (status: TxnStatus): kvrpcpb.CheckTxnStatusResponse => {
   })
 }
 
+/** Lets a request with `waitMs` wait for the end of a transaction that the caller can neither resolve nor read past. */
+const waitOf = (
+  { callerStartTs, lockTs, primaryKey, waitMs }: kvrpcpb.CheckTxnStatusRequest,
+  reply: kvrpcpb.CheckTxnStatusResponse
+): LockWait<kvrpcpb.CheckTxnStatusResponse> | undefined =>
+  waitMs === 0 || reply.lockInfo === undefined || reply.action === Action.MinCommitTSPushed
+    ? undefined
+    : {
+        key: mvccKey(primaryKey).stored,
+        userKey: primaryKey,
+        startTs: callerStartTs,
+        holders: [lockTs],
+        isObserver: true,
+        resourceGroupTag: EMPTY,
+        maxMs: waitMs,
+        onReleased: () => {},
+        onDeadlock: () => reply
+      }
+
 export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcpb.CheckTxnStatusResponse>({
   method: services.Tikv.methods.KvCheckTxnStatus,
   // A request with `forceSyncCommit`, or without `verifyIsPrimary`, needs write access, because misusing it can roll
@@ -43,6 +63,7 @@ export const kvCheckTxnStatus = txnCommand<kvrpcpb.CheckTxnStatusRequest, kvrpcp
       : { right: "write", keys: [primaryKey] },
   step: "check",
   far: farRollback,
+  waitOf,
   keysOf: ({ primaryKey }) => [primaryKey],
   primaryOf: ({ primaryKey }) => primaryKey,
   startTsOf: ({ lockTs }) => lockTs,

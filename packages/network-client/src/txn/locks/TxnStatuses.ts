@@ -30,6 +30,8 @@ export interface Asker {
   readonly readerTs: bigint | undefined
   readonly deadlineMs: number
   readonly isForced: boolean
+  /** How long the store may wait for the end of a running transaction before it answers. */
+  readonly waitMs: number
 }
 
 export class TxnStatuses {
@@ -51,7 +53,7 @@ export class TxnStatuses {
     return Effect.flatMap(this.parts.timestamp(asker.deadlineMs), (currentTs) => this.ask(lock, asker, currentTs))
   }
 
-  private ask(lock: kvrpcpb.LockInfo, { deadlineMs, isForced, readerTs = 0n }: Asker, currentTs: bigint) {
+  private ask(lock: kvrpcpb.LockInfo, { deadlineMs, isForced, readerTs = 0n, waitMs }: Asker, currentTs: bigint) {
     return Effect.gen({ self: this }, function* (): Effect.fn.Return<TxnStatus, KvError> {
       const { parts } = this
       const { codec, runner } = parts.routing
@@ -63,7 +65,8 @@ export class TxnStatuses {
         // primary key may still be in flight.
         rollbackIfNotExist: isForced || (lock.lockTtl !== 0 && isExpired(lock.lockVersion, lock.lockTtl, currentTs)),
         forceSyncCommit: false,
-        resolvingPessimisticLock: !isPrewritten(lock)
+        resolvingPessimisticLock: !isPrewritten(lock),
+        waitMs
       }
       // The question is repeated at most twice: once with each of the two flags.
       for (;;) {

@@ -515,8 +515,8 @@ export class SnapshotReads {
           return Effect.flatMap(clearLocks(locks, ts, deadlineMs), (cleared) => {
             for (const startTs of cleared.ignored) ignored.add(startTs)
             for (const startTs of cleared.committed) committed.add(startTs)
-            const { held } = cleared
-            return held === undefined
+            const { hasWaited, held } = cleared
+            return held === undefined || hasWaited
               ? attempt
               : Effect.andThen(
                   parts.pause(backoff, deadlineMs, () => stillLocked(held)),

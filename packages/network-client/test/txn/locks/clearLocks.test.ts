@@ -14,14 +14,19 @@ import {
 } from "../scriptedStores.ts"
 
 const [writer, reader, deadlineMs] = [undefined, 50n, 10_000]
-const gone = { ignored: [], committed: [], held: undefined }
+const gone = { ignored: [], committed: [], held: undefined, hasWaited: false }
 
 test("each transaction is asked about once, and the first lock of a running one is returned", () => {
   const { answers, clearLocks, run, sent } = scriptedStores()
   const pushed = { lockTtl: 1, action: kvrpcpb.Action.MinCommitTSPushed }
   answers.checkTxnStatus = ({ lockTs }) => [{ commitVersion: 9n }, pushed][Number(lockTs) - 1] ?? { lockTtl: 1 }
   const locks = [1n, 2n, 3n, 4n, 1n].map((lockVersion, i) => lockAt(`a${i}`, { lockVersion }))
-  expect(run(clearLocks(locks, reader, deadlineMs))).toEqual({ ignored: [2n], committed: [], held: locks[2] })
+  expect(run(clearLocks(locks, reader, deadlineMs))).toEqual({
+    ignored: [2n],
+    committed: [],
+    held: locks[2],
+    hasWaited: false
+  })
   expect(sent("checkTxnStatus")).toHaveLength(4)
   expect(sent("resolveLock")).toMatchObject([{ keys: ["a0", "a4"], commitVersion: 9n }])
 })

@@ -1,0 +1,87 @@
+/**
+ * Several clients list one range and extend it. Their messages take a few turns of the event loop, but no virtual time.
+ * So time passes only if a call sleeps in a backoff, or waits for a timeout, while no other call can continue.
+ */
+import { expect, setDefaultTimeout, test } from "bun:test"
+import { Stream } from "effect"
+import { seedRange } from "../../../scripts/testSeed.ts"
+import { makeWorld } from "./commitSweep/World.ts"
+
+setDefaultTimeout(60_000)
+
+const [clients, callersPerClient, callsPerCaller] = [3, 3, 6]
+const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
+
+const extendRange = async (seed: number) => {
+  await using world = await makeWorld("ReefKV", {})
+  let state = seed
+  const travel = async () => {
+    state = (state * 48_271) % 2_147_483_647
+    for (let turns = state % 6; turns > 0; turns--) await new Promise((resolve) => setImmediate(resolve))
+  }
+  const delayed = async (request, network) => {
+    await travel()
+    const reply = await network(request)
+    await travel()
+    return reply
+  }
+  const seen = { counts: [] as Array<number>, runsMax: 0, overtakenMax: 0 }
+  const append = async (client, key: string) => {
+    const commitsBefore = seen.counts.length
+    let runs = 0
+    const count = await client.transactionAsync(async (txn) => {
+      runs++
+      const rows = await world.run(Stream.runCollect(txn.scan({ start: "a", end: "b" })))
+      txn.put(key, "row")
+      return rows.length
+    })
+    seen.runsMax = Math.max(seen.runsMax, runs)
+    seen.overtakenMax = Math.max(seen.overtakenMax, seen.counts.length - commitsBefore)
+    seen.counts.push(count)
+  }
+  const connected = await Promise.all(upTo(clients).map(() => world.connect(delayed)))
+  const startMs = world.clock.nowMs()
+  await Promise.all(
+    upTo(clients * callersPerClient).map(async (caller) => {
+      for (const call of upTo(callsPerCaller)) await append(connected[caller % clients], `a/${call}/${caller}`)
+    })
+  )
+  return { ...seen, waitedMs: world.clock.nowMs() - startMs }
+}
+
+test.each(seedRange(12, { fixed: 3 }))(
+  "callers that extend a range take turns, and none waits for a timer (seed %d)",
+  async (seed) => {
+    const { counts, overtakenMax, runsMax, waitedMs } = await extendRange(seed)
+    expect(counts.sort((a, b) => a - b)).toEqual(upTo(clients * callersPerClient * callsPerCaller))
+    expect(waitedMs).toBe(0)
+    expect(runsMax).toBeLessThanOrEqual(4)
+    // A fair queue would let each other caller commit once during a call.
+    expect(overtakenMax).toBeLessThanOrEqual(2 * clients * callersPerClient)
+  }
+)
+
+test.each([30, 250])("readers of a key that stays locked for %d ms continue when it is committed", async (lockedMs) => {
+  await using world = await makeWorld("ReefKV", {})
+  const isLocked = Promise.withResolvers<void>()
+  let commitMs = Number.NaN
+  const writer = await world.connect(async (request, network) => {
+    if (request.case !== "commit" || !Number.isNaN(commitMs)) return network(request)
+    isLocked.resolve()
+    commitMs = world.clock.nowMs() + lockedMs
+    await world.clock.pause(lockedMs)
+    return network(request)
+  })
+  // A read in another region makes the commit take two phases, with locks that readers cannot push.
+  const written = writer.transactionAsync(async (txn) => {
+    await txn.getAsync("z")
+    txn.put("a", "new")
+  })
+  await isLocked.promise
+  const read = async () => {
+    const value = await world.rival.snapshot().getAsync("a")
+    return [new TextDecoder().decode(value), world.clock.nowMs()]
+  }
+  expect(await Promise.all([read(), read(), read()])).toEqual(upTo(3).map(() => ["new", commitMs]))
+  await written
+})
