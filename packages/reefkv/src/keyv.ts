@@ -2,7 +2,7 @@
 
 import { checkOptions, checkSet, isOfCallback } from "@reefkv/client/internal"
 import { errorIn, msMax } from "@reefkv/database/internal"
-import type { Database } from "@reefkv/database/internal/api"
+import type { Database, PutOptions } from "@reefkv/database/internal/api"
 import { shown } from "@reefkv/format"
 import { keyvEntries, prefixOf, type Scope } from "./keyValueAdapters/KeyvEntries.ts"
 
@@ -89,6 +89,32 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
     const scope = scopeOf(namespaceOf(key))
     return [scope, hiddenOf(scope) + key]
   }
+  /** Returns undefined if the entry has expired already. */
+  const optionsOf = (ttlOrExpires: number | undefined): PutOptions | undefined => {
+    // For Keyv 5, a TTL of 0 means no expiry. So does a TTL above `msMax`, because programs pass `Infinity`.
+    const ttlMs = isSix ? (ttlOrExpires ?? Infinity) - Date.now() : ttlOrExpires || Infinity
+    if (ttlMs <= 0) return undefined
+    return ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` }
+  }
+
+  /** Keyv 6 requires these methods. Keyv 5 must not find them, because it expects other arguments and results. */
+  const batchMethods: BatchMethods = {
+    setMany: async (given) => {
+      const changes = given.map(({ expires, key, value }) => ({
+        key: placed(key)[1],
+        value,
+        options: optionsOf(expires)
+      }))
+      await entries.changeMany(scopeOf(namespace), changes)
+      return given.map(() => true)
+    },
+    hasMany: async (keys) => (await store.getMany(keys)).map((value) => value !== undefined),
+    deleteMany: async (keys) =>
+      entries.deleteMany(
+        scopeOf(namespace),
+        keys.map((key) => placed(key)[1])
+      )
+  }
 
   const store: KeyvStore = {
     get namespace() {
@@ -101,7 +127,7 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
     },
     get capabilities() {
       isSix = isAttaching = true
-      Object.assign(store, batchMethodsOf(store))
+      Object.assign(store, batchMethods)
       return { expires: true } as const
     },
     on: () => {
@@ -117,10 +143,9 @@ export const keyvStore = (db: Database, ...rest: [options?: KeyvStoreOptions]): 
     getMany: async <Value>(keys: Array<string>) =>
       (await entries.getMany(keys.map(placed))) as Array<Value | undefined>,
     set: async (key, value, ttlOrExpires) => {
-      // For Keyv 5, a TTL of 0 means no expiry. So does a TTL above `msMax`, because programs pass `Infinity`.
-      const ttlMs = isSix ? (ttlOrExpires ?? Infinity) - Date.now() : ttlOrExpires || Infinity
-      if (ttlMs <= 0) await entries.delete(...placed(key))
-      else await entries.put(...placed(key), value, ttlMs > msMax ? {} : { ttl: `${Math.ceil(ttlMs)}ms` })
+      const options = optionsOf(ttlOrExpires)
+      if (options === undefined) await entries.delete(...placed(key))
+      else await entries.put(...placed(key), value, options)
       return true
     },
     has: async (key) => (await store.get(key)) !== undefined,
@@ -142,21 +167,4 @@ interface BatchMethods {
   setMany(entries: Array<{ key: string; value: unknown; expires?: number }>): Promise<Array<boolean>>
   hasMany(keys: Array<string>): Promise<Array<boolean>>
   deleteMany(keys: Array<string>): Promise<Array<boolean>>
-}
-
-/** Keyv 6 requires these methods. Keyv 5 must not find them, because it expects other arguments and results. */
-const batchMethodsOf = (store: KeyvStore): BatchMethods => ({
-  setMany: (entries) => inChunks(entries, ({ expires, key, value }) => store.set(key, value, expires)),
-  hasMany: async (keys) => (await store.getMany(keys)).map((value) => value !== undefined),
-  deleteMany: (keys) => inChunks(keys, (key) => store.delete(key))
-})
-
-/** The most writes that `setMany` or `deleteMany` has open. A client limits the number of its open calls. */
-const writesAtOnce = 256
-
-const inChunks = async <Item>(items: Array<Item>, write: (item: Item) => Promise<boolean>): Promise<Array<boolean>> => {
-  const results: Array<boolean> = []
-  for (let at = 0; at < items.length; at += writesAtOnce)
-    results.push(...(await Promise.all(items.slice(at, at + writesAtOnce).map(write))))
-  return results
 }

@@ -194,3 +194,64 @@ test("a namespace of Keyv 5 leaves the entries that 0.13 wrote for a longer one"
   }
   expect(await listed(five(db, "a:b"))).toEqual([["k", "old"]])
 })
+
+describe("batches of Keyv 6", () => {
+  const stored = (db) =>
+    Promise.all([
+      db
+        .in(collection("keyv", { key: [String], value: unchecked() }))
+        .list()
+        .toArray(),
+      db
+        .in(collection("keyv owners", { key: [String, String], value: unchecked() }))
+        .list()
+        .toArray()
+    ])
+
+  test("store and delete the same rows as single calls, also with repeated keys", async () => {
+    await using batched = await open()
+    await using single = await open()
+    const namespaces = [undefined, "a", "a::b"]
+    for (const namespace of namespaces) {
+      const entries = [...keys, "b"].map((key, at) => ({ key, value: `${namespace} ${at}` }))
+      expect(await six(batched, namespace).setMany(entries)).toEqual(entries.map(() => true))
+      for (const { key, value } of entries) await six(single, namespace).set(key, value)
+      expect(await stored(batched)).toEqual(await stored(single))
+    }
+    for (const namespace of namespaces) {
+      const deleted = [...keys.slice(1), "absent", "b:c", "a::b"]
+      const results: Array<boolean> = []
+      for (const key of deleted) results.push(await six(single, namespace).delete(key))
+      expect(await six(batched, namespace).deleteMany(deleted)).toEqual(results)
+      expect(await stored(batched)).toEqual(await stored(single))
+    }
+  })
+
+  test("an entry that has expired already deletes the stored one", async () => {
+    await using db = await open()
+    const store = keyvStore(db)
+    const cache = new Keyv({ store, namespace: "a" })
+    await cache.set("b:c", 1)
+    await store.setMany([{ key: "b:c", value: "old", expires: 1 }])
+    expect(await stored(db)).toEqual([[], []])
+  })
+
+  test.each([
+    { count: 600, bytes: 10, commits: 3 },
+    { count: 6, bytes: 600_000, commits: 3 }
+  ])("$count entries of $bytes bytes take $commits commits", async ({ bytes, commits, count }) => {
+    await using world = await virtualStore()
+    let begun = 0
+    const transaction = (...given) => {
+      begun++
+      return world.store.transaction(...given)
+    }
+    const cache = six(world.process({}, { transaction }), undefined)
+    await cache.set("first", 0)
+    const entries = Array.from({ length: count }, (_, i) => ({ key: `k${i}`, value: "x".repeat(bytes) }))
+    begun = 0
+    await cache.setMany(entries)
+    expect(begun).toBe(commits)
+    expect(await cache.getMany(entries.map(({ key }) => key))).toEqual(entries.map(({ value }) => value))
+  })
+})
