@@ -1,29 +1,29 @@
-/** Changes the plans of a transaction's `find` calls after a conflict that another plan could avoid. */
+/** Tells the `find` calls of a transaction about its conflicts, and names the index that would end them. */
 import { KvError } from "@reefkv/client"
 import type { StoreTransaction } from "@reefkv/client/facade"
 import { terminalLine } from "@reefkv/wire"
-import { PlanRotation, transactionPolicies } from "../calls/PlanRotation.ts"
+import { RerunPlans } from "../calls/RerunPlans.ts"
 
-export class TransactionPlans extends PlanRotation {
+/** Each conflict lets the first plan be this many rows larger, up to `firstRowsMax`. */
+const rowsPerConflict = 10_000
+const firstRowsMax = 65_536
+
+export class TransactionPlans extends RerunPlans {
   /**
    * The latest attempt, if the transaction is serializable. Only a serializable transaction can conflict on what a
    * `find` has read.
    */
   private txn: StoreTransaction | undefined
-
-  constructor() {
-    super(transactionPolicies)
-  }
+  private conflicts = 0
 
   /**
-   * Called at the start of each attempt. Switches the policy if the previous attempt conflicted on a key that a `find`
-   * has read. A conflict on a written row keeps the policy, because a slower plan would only hold that row's lock for
-   * longer.
+   * Called at the start of each attempt. Plans change only after every second conflict, because the ranges that an
+   * attempt has reserved help only if it reads what the attempt before it has read.
    */
   onRun(txn: StoreTransaction): void {
-    this.onRunEnd()
     const key = this.conflictingKey()
-    if (this.choiceAt(key) !== undefined) this.advance(key)
+    if (key !== undefined && this.choiceAt(key) !== undefined && ++this.conflicts % 2 === 1)
+      this.prepare({ key, firstRowsMax: Math.min(this.conflicts * rowsPerConflict, firstRowsMax) })
     if (txn.isolation === "serializable") this.txn = txn
   }
 
@@ -33,7 +33,8 @@ export class TransactionPlans extends PlanRotation {
    */
   explained(error: unknown): unknown {
     if (!(error instanceof KvError) || error.code !== "contention") return error
-    const advice = this.choiceAt(this.conflictingKey())?.advice
+    const key = this.conflictingKey()
+    const advice = key && this.choiceAt(key)?.advice
     if (advice === undefined) return error
     const { code, keyHex, reason } = error
     const message = `${error.message}. A find also conflicts with rows that meet only some of its conditions: ${terminalLine(advice)}`

@@ -6,9 +6,9 @@
  */
 import { hold } from "@reefkv/client"
 import type { Store } from "@reefkv/client/facade"
-import { encodeExactly, msOf, type Range, Unstorable } from "@reefkv/format"
+import { encodeExactly, msOf, Unstorable } from "@reefkv/format"
 import { makeSequence } from "../background/sequence.ts"
-import { livePolicies, type PlanPolicy, PlanRotation } from "../calls/PlanRotation.ts"
+import { RerunPlans } from "../calls/RerunPlans.ts"
 import { errorIn } from "../errors/errors.ts"
 import type { Clock } from "../time/Clock.ts"
 import type { Dependencies } from "./Dependencies.ts"
@@ -27,6 +27,12 @@ const expiryCheckMsMax = 60_000
  * the timer.
  */
 const expiryCheckMsMin = 10
+/**
+ * About what a run on the cheaper plan of a `find` costs, in rows. After n reruns, a `find` may keep a first plan of n
+ * times as many rows, so that plan never costs more than the reruns did. n starts again after `rerunsMax`.
+ */
+const rowsPerRerun = 512
+const rerunsMax = 20
 
 export interface QueryHost {
   readonly store: Store
@@ -43,13 +49,12 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private readonly query: Query<A>
   private readonly ending = new AbortController()
   private readonly inOrder = makeSequence()
-  private readonly plans = new PlanRotation(livePolicies, 0)
+  private readonly plans = new RerunPlans()
   private isStale = true
-  /**
-   * The change that has made the last result stale, and the policy of that run. Set only for a collection in which the
-   * policy has influenced what the run read.
-   */
-  private cause: { readonly policy: PlanPolicy; readonly key: Uint8Array | undefined } | undefined
+  /** The key whose change has made the last result stale, if another plan of a `find` might not have read it. */
+  private changedKey: Uint8Array | undefined
+  /** The reruns for such keys since a `find` has last kept its first plan. */
+  private reruns = 0
   /** The last result that the reader got. It is kept encoded, because the reader may change the result itself. */
   private last: Uint8Array | undefined
   /** An error that has not been delivered to the reader yet. */
@@ -75,7 +80,9 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     return done
   }
 
-  onChange(): void {
+  onChange(key?: string): void {
+    const changed = key === undefined ? undefined : Buffer.from(key, "latin1")
+    if (changed !== undefined && this.plans.choiceAt(changed) !== undefined) this.changedKey = changed
     this.isStale = true
     this.wake?.()
   }
@@ -106,18 +113,12 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   /** Runs the query once. Returns undefined if there is no new result. */
   private async run(): Promise<IteratorResult<A> | undefined> {
     const { signal } = this.ending
+    this.preparePlans()
     try {
       return await this.host.runs.run(this.query, this.plans, signal, (value, dependencies) => {
         const encoded = encodedResult(value)
-        const { cause, plans } = this
-        plans.onRunEnd()
         this.follow(dependencies)
-        if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) {
-          plans.onWastedRun(cause !== undefined)
-          if (cause?.policy === plans.policy) plans.advance(cause.key)
-          return undefined
-        }
-        plans.onNewResult()
+        if (this.last !== undefined && Buffer.compare(this.last, encoded) === 0) return undefined
         // Copy the bytes, because the encoder returns a view of a large buffer.
         this.last = new Uint8Array(encoded)
         return { done: false, value }
@@ -131,6 +132,13 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     }
   }
 
+  private preparePlans(): void {
+    const { changedKey: key, plans } = this
+    if (plans.hasKeptFirst) this.reruns = 0
+    if (key !== undefined) this.reruns = (this.reruns % rerunsMax) + 1
+    plans.prepare(key && { key, firstRowsMax: this.reruns * rowsPerRerun })
+  }
+
   /**
    * Replaces the subscriptions of the last run. The new subscriptions are made before the old ones end, so that their
    * feeds stay open.
@@ -138,28 +146,14 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
   private follow(dependencies: Dependencies): void {
     const { expiresMs, ts } = dependencies
     this.isStale = false
-    this.cause = undefined
+    this.changedKey = undefined
     const { feeds } = this.host.runs
-    const unsubscribes = dependencies
-      .byFeed()
-      .map(({ ranges, watched }) => feeds.subscribe(watched, this.subscriberOf(watched), ts, ranges))
+    const unsubscribes = dependencies.byFeed().map(({ ranges, watched }) => feeds.subscribe(watched, this, ts, ranges))
     this.unfollow()
     this.unsubscribes = unsubscribes
     if (expiresMs === Number.POSITIVE_INFINITY) return
     this.expiry = new AbortController()
     void this.awaitExpiry(expiresMs, msOf(ts), this.expiry.signal)
-  }
-
-  private subscriberOf(watched: Range): Subscriber {
-    if (this.plans.choiceAt(watched.start) === undefined) return this
-    const { policy } = this.plans
-    return {
-      onChange: (key) => {
-        this.cause = { policy, key: key === undefined ? undefined : Buffer.from(key, "latin1") }
-        this.onChange()
-      },
-      onFailure: (error) => this.onFailure(error)
-    }
   }
 
   private unfollow(): void {

@@ -5,8 +5,8 @@
 import type { KvSnapshot, Store } from "@reefkv/client/facade"
 import { type KvDirectReads, recording } from "@reefkv/client/internal"
 import { type KeyPart, msOf } from "@reefkv/format"
-import type { PlanRotation } from "../calls/PlanRotation.ts"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
+import type { RerunPlans } from "../calls/RerunPlans.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
 import type { CountReader } from "../collections/queries/countKeys.ts"
 import type { ShapeReader, Shapes } from "../collections/shapes/shapes.ts"
@@ -51,7 +51,7 @@ export class QuerySnapshot {
   }
 
   /** Takes the timestamp, and returns the argument of the query. */
-  async begin(shapes: Shapes, plans: PlanRotation): Promise<DatabaseSnapshot> {
+  async begin(shapes: Shapes, plans: RerunPlans): Promise<DatabaseSnapshot> {
     const { dependencies, reader } = this
     dependencies.ts = await this.read(reader.timestamp)
     const scope: CallScope = { isInRun: true }

@@ -1,6 +1,6 @@
 /** Runs the functions of live queries, each on a new snapshot, and only a bounded number at a time. */
 import type { Store } from "@reefkv/client/facade"
-import type { PlanRotation } from "../calls/PlanRotation.ts"
+import type { RerunPlans } from "../calls/RerunPlans.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { errorIn } from "../errors/errors.ts"
 import type { Clock } from "../time/Clock.ts"
@@ -47,7 +47,7 @@ export class Runs {
    */
   async run<A, B>(
     query: Query<A>,
-    plans: PlanRotation,
+    plans: RerunPlans,
     signal: AbortSignal,
     finish: (result: A, read: Dependencies) => B
   ): Promise<B> {

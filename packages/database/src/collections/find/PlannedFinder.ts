@@ -316,7 +316,7 @@ export class PlannedFinder implements RowFinder {
   private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean, replanner?: Replanner): Pages<Listed> {
     const { reader } = this
     const input = replanner?.input ?? this.input
-    let budget = (replanner?.rejectedMax ?? fewRows) * rowCostOf(source)
+    let budget = fewRows * rowCostOf(source)
     let cheapest: Source | undefined
     const reconsider = async (spent: number): Promise<boolean> => {
       if (cheapest !== undefined) return true

@@ -1,33 +1,25 @@
 /**
  * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
- * uses size estimates and the `PlanPolicy` of the current run.
+ * uses size estimates and the change that has invalidated the previous run (calls/RerunPlans.ts).
  */
 import { isFoldedAt } from "@reefkv/format/internal"
-import type { PlanChoice, PlanPolicy, PlanRotation } from "../../calls/PlanRotation.ts"
+import type { PlanChoice } from "../../calls/RerunPlans.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
-import { afterReading, fewRows, type Plan, type PlanInput, type Planning } from "./plan.ts"
+import { afterReading, type Plan, type PlanInput, type Planning } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Trial } from "./Trial.ts"
 
-/** The policy `first` keeps a first source that has fewer rows than this. */
-const keptRowsMax = 10_000
-/** The policy `patient` keeps a source until it has rejected this many rows. */
-const patientRowsMax = 65_536
-
 export class Replanner {
   /** The input of the second plan. */
   readonly input: PlanInput
-  /** The number of rows that the first plan may reject before other plans are estimated. */
-  readonly rejectedMax: number
   private readonly reader: SourceReader
   private readonly terms: ReadonlyArray<Term>
   private readonly first: Plan
-  private readonly policy: PlanPolicy | undefined
   private readonly choice: PlanChoice | undefined
-  /** A `find` can ask `allows` several times, but pays for its first source only once. */
+  /** A `find` can ask `allows` several times, but checks its first source only once. */
   private keepsFirst: Promise<boolean> | undefined
 
   constructor(reader: SourceReader, terms: ReadonlyArray<Term>, first: Plan, input: PlanInput) {
@@ -36,14 +28,14 @@ export class Replanner {
     this.reader = reader
     this.terms = terms
     this.first = first
-    this.policy = plans?.policy
     this.choice = plans?.addChoice(definition.name)
-    this.rejectedMax = this.policy === "patient" ? patientRowsMax : fewRows
     // If another source serves other fields, do not narrow the first source by the key prefix. A narrowed source could
     // have many concurrent writes, and yet reject too few rows to trigger a switch to a source with fewer writes.
     const served = this.fieldsServedBy(first.source)
     const hasRival = input.sources.some(({ used }) => used.some((field) => !served.includes(field)))
-    if (hasRival && this.policy === "cheapest") reader.unnarrowed ??= first.source.path
+    if (!hasRival || reader.keyPrefixOf(first.source).length === 0) return
+    if (plans?.invalidation === undefined) reader.unnarrowed ??= first.source.path
+    else plans.hasKeptFirst = true
   }
 
   /**
@@ -53,7 +45,7 @@ export class Replanner {
    */
   trial(plan: (input: PlanInput) => Planning<Plan>): Trial {
     const { first, input, reader } = this
-    return new Trial(first.source, this.rejectedMax, async (rowsRead) => {
+    return new Trial(first.source, async (rowsRead) => {
       const planWith = (isNarrowed: boolean): Promise<Plan> =>
         reader.run(afterReading(first.source, rowsRead, plan(input)), isNarrowed)
       const cheapest = await planWith(false)
@@ -69,26 +61,26 @@ export class Replanner {
     const { choice, input, reader } = this
     if (this.isPartOfFirst(plan)) return true
     if (choice !== undefined) choice.advice ??= adviceFor(reader.definition, input.sources, this.terms).advice
-    const { plans } = reader
-    if (plans === undefined || this.policy !== "first") return true
-    const avoidsChange = this.readsBeyondPage(plan) || !(await this.isInFirst(plans.changedKey))
-    plans.avoidsChange ||= avoidsChange
-    if (!avoidsChange) return true
-    this.keepsFirst ??= this.payForFirst(plans)
+    this.keepsFirst ??= this.shouldKeepFirst(plan)
     return !(await this.keepsFirst)
   }
 
-  private async payForFirst(plans: PlanRotation): Promise<boolean> {
-    const limit = Math.min(keptRowsMax, plans.affordableRows)
-    const rows = await this.reader.count({ source: this.first.source, limit })
-    if (rows < limit) plans.pay(rows)
-    return rows < limit
+  /** Whether the first plan is small enough to keep, and avoids the change that has invalidated the previous run. */
+  private async shouldKeepFirst(cheaper: Plan): Promise<boolean> {
+    const { first, reader } = this
+    const { plans } = reader
+    if (plans?.invalidation === undefined) return false
+    const { firstRowsMax: limit, key } = plans.invalidation
+    if (!this.readsBeyondPage(cheaper) && (await this.isInFirst(key))) return false
+    if ((await reader.count({ source: first.source, limit })) >= limit) return false
+    plans.hasKeptFirst = true
+    return true
   }
 
   /** Whether the first source is known to have the row of this stored key. */
-  private async isInFirst(key: Uint8Array | undefined): Promise<boolean> {
+  private async isInFirst(key: Uint8Array): Promise<boolean> {
     const { first, reader } = this
-    const row = key && (await reader.peekRow(key))
+    const row = await reader.peekRow(key)
     if (row === undefined) return false
     const served = this.fieldsServedBy(first.source)
     const conditions = [...first.source.conditions.values()].filter(({ field }) => served.includes(field))

@@ -1,6 +1,6 @@
 /**
  * Monitors the first plan of a `find` in a transaction or a live query. That plan is chosen without estimates, because
- * estimates would cost more than most plans do. Once the plan has rejected more than `rejectedMax` rows, Replanner.ts
+ * estimates would cost more than most plans do. Once the plan has rejected more than `fewRows` rows, Replanner.ts
  * plans the query again.
  *
  * The reads of both plans stay in the read set of the transaction or live query. Only the estimates are not recorded
@@ -45,16 +45,14 @@ export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => P
 export class Trial {
   hasEnded = false
   private readonly source: Source
-  private readonly rejectedMax: number
   private readonly planAgain: (rowsRead: number) => Promise<Plan>
   private rowsRead = 0
   private rejected = 0
   /** The results of `where` during the trial, by key. */
   private readonly results = new Map<string, boolean | Promise<boolean>>()
 
-  constructor(source: Source, rejectedMax: number, planAgain: (rowsRead: number) => Promise<Plan>) {
+  constructor(source: Source, planAgain: (rowsRead: number) => Promise<Plan>) {
     this.source = source
-    this.rejectedMax = rejectedMax
     this.planAgain = planAgain
   }
 
@@ -90,7 +88,7 @@ export class Trial {
   }
 
   get isDue(): boolean {
-    return !this.hasEnded && this.rejected > this.rejectedMax
+    return !this.hasEnded && this.rejected > fewRows
   }
 
   /** Ends the trial. Throws BetterPlanFound if another source is cheaper. */

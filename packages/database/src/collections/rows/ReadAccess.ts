@@ -5,7 +5,7 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { attachMeter, type CallMeter, startingMeter } from "../../calls/CallMeter.ts"
 import type { CallOrder } from "../../calls/CallOrder.ts"
-import type { PlanRotation } from "../../calls/PlanRotation.ts"
+import type { RerunPlans } from "../../calls/RerunPlans.ts"
 import type { ReadSource } from "../../store/ReadSource.ts"
 import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
@@ -25,8 +25,8 @@ export interface ReadAccess {
    */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
-  /** Varies the plans of `find` between runs. Set only in a transaction or a live query. */
-  readonly plans?: PlanRotation | undefined
+  /** What `find` knows about the previous run. Set only in a transaction or a live query. */
+  readonly plans?: RerunPlans | undefined
   /** The factor by which the batches of `load` are smaller than usual. The default is 1. */
   readonly batchShare?: number
   /** The meter of the whole transaction. */

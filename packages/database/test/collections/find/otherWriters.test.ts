@@ -155,7 +155,7 @@ test("an error names the index that ends the conflicts", async () => {
   expect(await outcomeWith("advised", ["due", ["tenant", "due"]])).toEqual({ answer: 1, runs: 1 })
 })
 
-test("only the eighth run keeps a large first source", async () => {
+test("a large first source is kept only after several conflicts", async () => {
   const large = await filled(
     "large",
     range(10_000).map((id) => ticket("a", id, id === 0)),
@@ -166,8 +166,31 @@ test("only the eighth run keeps a large first source", async () => {
       .in(large)
       .find({ tenant: "a" }, { from: { due: 0 } })
       .keys()
-  expect(await beside(() => foreignWrite(large), read)).toEqual({ answer: [["a", 0]], runs: 8 })
+  expect(await beside(() => foreignWrite(large), read)).toEqual({ answer: [["a", 0]], runs: 4 })
 }, 60_000)
+
+test("the run that has reserved its reads keeps the plan, so it commits although both sources are busy", async () => {
+  const busy = await filled(
+    "busy",
+    range(1_000).map((id) => ticket("a", id, id === 0)),
+    ["due"]
+  )
+  let [runs, isOver] = [0, false]
+  const run = async (tx) => {
+    runs += 1
+    await dueCount(tx, busy)
+    await world.clock.pause(50)
+    await tx.in(notes).put(0, runs)
+  }
+  const write = async () => {
+    while (!isOver) {
+      await world.clock.pause(20)
+      await db.in(busy).createMany([ticket("a", ++nextId, false), ticket("b", nextId, true)])
+    }
+  }
+  await Promise.all([db.transaction(run).finally(() => (isOver = true)), write()])
+  expect(runs).toBe(3)
+})
 
 test("narrowing does not make a busy index replace a quiet one", async () => {
   const own = range(1_000).map((id) => ({ ...ticket("a", id, id === 0), customer: id % 50 }))
@@ -200,7 +223,7 @@ test("a conflict that both sources have keeps the cheap plan, until another tena
   const own = (run) => db.in(tickets).create(ticket("a", 4_000 + run, true))
   expect(await beside((run) => run === 1 && own(0), dueCount)).toEqual({ answer: 6, runs: 2 })
   expect(rowsRead).toBeLessThan(1_100)
-  expect(await beside((run) => (run === 1 ? own(1) : foreignWrite(tickets)), dueCount)).toEqual({ answer: 7, runs: 3 })
+  expect(await beside((run) => (run === 1 ? own(1) : foreignWrite(tickets)), dueCount)).toEqual({ answer: 7, runs: 4 })
   await db.in(tickets).deleteMany([0, 1].map((run) => ["a", 4_000 + run]))
 })
 
@@ -229,11 +252,11 @@ test("a live query moves to the quiet source, and stays current on both", async 
   // Nor does a row that both sources have.
   expect(await rerunsBeside(() => db.in(tickets).patch(["a", 999], { note: runs }), 2)).toBe(2)
   expect(await rerunsBeside(create("a", false))).toBe(0)
-  expect(await rerunsBeside(create("b", true))).toBe(2)
+  expect(await rerunsBeside(create("b", true))).toBe(1)
   await db.in(tickets).create(ticket("a", 3_000, true))
   expect((await second).value).toBe(6)
   const third = results.next()
-  expect(await rerunsBeside(create("a", false))).toBe(2)
+  expect(await rerunsBeside(create("a", false))).toBe(0)
   await db.in(tickets).delete(["a", 3_000])
   expect((await third).value).toBe(5)
   await results.return()

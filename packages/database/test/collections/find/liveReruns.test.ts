@@ -1,8 +1,7 @@
-/** A live `find` reads a larger source only as far as its wasted runs have paid for it. */
+/** A live `find` reads a larger source only after needless reruns that have cost as much. */
 import { afterAll, beforeAll, expect, mock, spyOn, test } from "bun:test"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
-import { livePolicies, PlanRotation } from "../../../src/calls/PlanRotation.ts"
 import { Replanner } from "../../../src/collections/find/Replanner.ts"
 
 const key = { key: [String, Number], keyFields: ["tenant", "id"] }
@@ -23,7 +22,7 @@ afterAll(() => {
   return world.close()
 })
 
-test("one wasted run keeps the cheap plan, many buy the quiet one, and its price ends that", async () => {
+test("a few needless reruns keep the cheap plan, many lead to the quiet one, and a new result ends that", async () => {
   const allows = spyOn(Replanner.prototype, "allows")
   const counts = { runs: 0 }
   const query = (view) => {
@@ -50,7 +49,6 @@ test("one wasted run keeps the cheap plan, many buy the quiet one, and its price
   await edit("b")
   await edit("b")
   expect([await planOfUpdate(), await planOfUpdate()]).toEqual(["cheap", "cheap"])
-  expect(allows.mock.contexts.at(-1).policy).toBe("cheapest")
 
   const before = counts.runs
   for (let i = 0; i < 12; i++) await edit("b")
@@ -59,11 +57,4 @@ test("one wasted run keeps the cheap plan, many buy the quiet one, and its price
 
   expect(await planOfUpdate()).toBe("cheap")
   await results.return()
-})
-
-test("wasted runs earn at most 10,000 rows of credit", () => {
-  const plans = new PlanRotation(livePolicies, 0)
-  const without = plans.affordableRows
-  for (let i = 0; i < 100; i++) plans.onWastedRun(true)
-  expect(plans.affordableRows - without).toBe(10_000)
 })
