@@ -19,13 +19,13 @@ type Key = ReadonlyArray<KeyPart>
 
 /** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
 export const directAccess = (services: Services, batchShare = 1): WriteAccess => {
-  const { forListWrites, forWrites, mayBeStale, queries, reader, shapes, writes } = services
+  const { forListWrites, forWrites, queries, reader, shapes, stores, writes } = services
   const inRowOrder = orderOfRows(writes)
   return {
     batchShare,
     shapes,
     reader,
-    mayBeStale,
+    makeCurrent: () => stores.makeCurrent(forWrites),
     write: (body, isIsolated) => (isIsolated ? forListWrites.transaction(body, {}) : forWrites.transaction(body)),
     writes,
     inOrder: (space, claim, start) => {

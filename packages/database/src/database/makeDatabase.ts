@@ -57,7 +57,7 @@ export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => 
 
 /** Adds the queues. They run their own transactions, and a transaction can send to a queue. */
 const withQueues = (services: Services, processName: string | undefined): TransactionHost => {
-  const { background, forDecisions, forWrites, mayBeStale, onEvent, shapes, store, writes } = services
+  const { background, forDecisions, forWrites, onEvent, shapes, store, writes } = services
   const transactionIn =
     (given: Store): Transact =>
     (body, options) =>
@@ -67,7 +67,6 @@ const withQueues = (services: Services, processName: string | undefined): Transa
       store,
       shapes,
       background,
-      mayBeStale,
       onEvent,
       processName,
       transaction: transactionIn(store),

@@ -26,9 +26,8 @@ export const rawCalls = (
       permit.begin()
       // Bring a standby up to date first, because the write may read outside its transactions to list the rows that it
       // deletes.
-      return stores.whenCurrent(store, () =>
-        write((body, options) => runTransaction(host, forApplication, body, options))
-      )
+      const start = () => write((body, options) => runTransaction(host, forApplication, body, options))
+      return stores.makeCurrent(store)?.then(start) ?? start()
     })
   const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }
   addInternals(calls, { store: raw, shapes, background, queries, onEvent, timeoutMs }, embedded)

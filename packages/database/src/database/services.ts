@@ -30,7 +30,7 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
   } = options
   const onEvent = guarded(options.onEvent)
   const stores = withStandby(raw, options, clock)
-  const { background, mayBeStale } = stores
+  const { background } = stores
   const forApplication = withNamedKeys(stores.store)
   const store = withSnapshotIsolation(forApplication)
   const forDecisions = withSnapshotIsolation(withNamedKeys(stores.forDecisions))
@@ -53,7 +53,6 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
     forDecisions,
     forListWrites,
     forWrites,
-    mayBeStale,
     background,
     clock,
     onEvent,

@@ -74,12 +74,10 @@ export const withStandby = (given: Store, { catchUp, defersWork, isStandby }: St
      */
     intendWriteIn: (txn: StoreTransaction) => (mayBeStale() ? () => forceCommit(txn) : undefined),
     /**
-     * Calls `use` once reads outside a transaction see all rows. A standby first takes over the archive by a write to
-     * `through`, which must be a store built on `store`.
+     * Makes reads outside a transaction see all rows. A standby takes over the archive by a write to `through`, which
+     * must be a store built on `store`.
      */
-    whenCurrent: <A>(through: Store, use: () => Promise<A>): Promise<A> =>
-      mayBeStale() ? takeArchive(through).then(use) : use(),
-    mayBeStale,
+    makeCurrent: (through: Store) => (mayBeStale() ? takeArchive(through) : undefined),
     /** A standby leaves background work to the holder, because a background write would take over the archive. */
     background: new Background(clock, defersWork, mayBeStale)
   }

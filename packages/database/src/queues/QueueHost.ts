@@ -23,11 +23,6 @@ export interface QueueHost {
   readonly background: Background
   readonly stored: StoredQueues
   readonly repairs: Repairs
-  /**
-   * Returns true if reads can lack the newest rows, as on a standby. A write is then expensive, because it must first
-   * fetch those rows.
-   */
-  readonly mayBeStale: () => boolean
   readonly onEvent: OnEvent
   readonly transaction: Transact
   /**

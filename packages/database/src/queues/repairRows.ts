@@ -156,7 +156,7 @@ const runStep = async ({ background, store, write }: RepairHost, messages: Messa
       const left = keys.flatMap((key, i): Array<Row> => (values[i] ? [[key, values[i]]] : []))
       for (const row of await faultsIn(step, left, read)) await step.correct(rows, row)
     })
-  // Take the timestamp as a write does, because a standby's own snapshot can lack the newest rows.
+  // Take the timestamp in a write, because only a write is sure to see current data.
   const snapshot = store.snapshot({ timestamp: await write((tx) => tx.timestamp()) })
   const hold = snapshot.hold?.()
   // A page of small rows can need large messages, so its size also depends on the rows that were read for it.

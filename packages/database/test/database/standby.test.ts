@@ -37,11 +37,14 @@ const recording = (txn) => {
 beforeEach(async () => {
   world = await virtualStore()
   ;[steps, isStandby, missed] = [new Set(), false, undefined]
+  let arriving: Promise<unknown> | undefined
+  // Like a real catch-up, each of several concurrent calls resolves only after the missed writes have arrived.
   const run = async () => {
     steps.add("catch up")
     const writes = missed
     missed = undefined
-    await writes?.()
+    if (writes !== undefined) arriving = writes()
+    await arriving
   }
   const catchUp = { isNeeded: () => isStandby, run, archive: "the archive" }
   const transaction = (body, options) => world.store.transaction((txn) => body(recording(txn)), options)
@@ -85,11 +88,17 @@ test.each([
   expect([...steps].filter((step) => step !== "write")).toEqual([])
 })
 
-test("an insert that meets a duplicate runs once more, without presuming that the row is absent", async () => {
+test("an insert that meets a duplicate runs once more after it has taken the archive", async () => {
   using transactions = spyOn(world.store, "transaction")
   await expect(db.in(rows).insert(1, "x")).rejects.toMatchObject({ reason: "exists" })
   // The second transaction takes the archive.
-  expect([transactions.mock.calls.length, steps.has("write")]).toEqual([3, false])
+  expect([transactions.mock.calls.length, await holder.in(rows).get(1)]).toEqual([3, "one"])
+})
+
+test("an insert of a key that only the old data has is accepted", async () => {
+  missed = () => holder.in(rows).delete(1)
+  await db.in(rows).insert(1, "new")
+  expect(await holder.in(rows).get(1)).toBe("new")
 })
 
 test("a unique value that only the old data has in use is accepted", async () => {
@@ -125,6 +134,12 @@ test("a transaction with one attempt reports a duplicate without running again o
 test("a changed schedule is stored", async () => {
   await db.in(jobs).repeat("yearly", "y", { cron: "0 0 1 7 *" })
   expect(await holder.in(jobs).repeating()).toMatchObject([{ name: "yearly", cron: "0 0 1 7 *", value: "y" }])
+})
+
+test("a schedule is stored if only the order in its value has changed", async () => {
+  for (const letters of ["ab", "ba"]) await db.in(jobs).repeat("yearly", new Set(letters), { cron: "0 0 1 6 *" })
+  const [{ value }] = await holder.in(jobs).repeating()
+  expect([...value]).toEqual(["b", "a"])
 })
 
 test("copyFrom copies the rows that the standby lacked", async () => {

@@ -109,8 +109,7 @@ export class ListWrite {
       return this.waitIfAny((view) => scanRows(view, range, undefined))
     }
     const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
-    // On a standby, wait until the list has opened, because its first step brings the data up to date.
-    if (access.mayBeStale?.() === true) await this.opening.promise
+    await access.makeCurrent?.()
     await this.waitIfAny((view) => rowsAt(view, keys))
     if (this.overtaken.size + keys.length > overtakenMax) {
       await this.opening.promise

@@ -15,10 +15,10 @@ export interface ReadAccess {
   readonly shapes: Shapes
   readonly reader: ReadSource
   /**
-   * Returns true if `reader` may lack the newest rows until a write has completed, as on a standby. Undefined in a
-   * transaction, which is retried instead.
+   * Makes `reader` see all acknowledged writes. A write must await this before it decides anything from `reader`.
+   * Undefined in a transaction, which is retried instead.
    */
-  readonly mayBeStale?: () => boolean
+  readonly makeCurrent?: () => Promise<void> | undefined
   /**
    * Returns a view with the writes of all earlier calls, and without the writes of later calls. `view` and `calls` are
    * set only in a transaction.
