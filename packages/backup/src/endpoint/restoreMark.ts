@@ -5,10 +5,10 @@
  */
 import type { KvError } from "@reefkv/client"
 import { isUnimplemented } from "@reefkv/client/internal"
+import { restoreRecordName } from "@reefkv/wire/internal"
 import { Effect, Option, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
-import { isWholeCluster } from "./leftOut.ts"
 
 const RestoreMark = Schema.Struct({
   from: Schema.String,
@@ -17,9 +17,7 @@ const RestoreMark = Schema.Struct({
 })
 export type RestoreMark = typeof RestoreMark.Type
 
-/** Returns the name of the record. Each keyspace has its own record, because keyspaces are restored separately. */
-export const restoreMarkName = ({ data: { form } }: BackupEndpoint): string =>
-  isWholeCluster(form) ? "restore" : `keyspace/${form.keyspace?.id}/restore`
+export const restoreMarkName = ({ data }: BackupEndpoint): string => restoreRecordName(data.form.keyspace?.id)
 
 export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<RestoreMark | undefined, KvError> =>
   endpoint.records.get(restoreMarkName(endpoint)).pipe(

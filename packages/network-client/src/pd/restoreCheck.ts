@@ -2,7 +2,8 @@
  * Checks whether a restore is unfinished. A restore keeps a record in the scheduler from before its first write until
  * after its last write.
  */
-import { KEYSPACE_ID_DEFAULT, KEYSPACE_ID_NONE, pdpb, services } from "@reefkv/wire"
+import { pdpb, services } from "@reefkv/wire"
+import { restoreRecordName } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"
@@ -13,8 +14,7 @@ import { isUnimplemented, type PdClient } from "./PdClient.ts"
  */
 export const hasRestoreMark = Effect.fnUntraced(
   function* (pd: PdClient, keyspaceId: number | undefined, deadlineMs: number, suffix: "" | "-follows" = "") {
-    const isWhole = keyspaceId === undefined || keyspaceId === KEYSPACE_ID_NONE || keyspaceId === KEYSPACE_ID_DEFAULT
-    const mark = isWhole ? "restore" : `keyspace/${keyspaceId}/restore`
+    const mark = restoreRecordName(keyspaceId)
     const isMark = ({ name }: pdpb.BackupRecord) => name === mark + suffix
     const request = pdpb.UpdateBackupStateRequest.create({ listPrefixes: [mark], namesOnly: true })
     if (pd.updateBackupState !== undefined) return (yield* pd.updateBackupState(request, deadlineMs)).some(isMark)

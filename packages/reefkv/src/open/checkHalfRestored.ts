@@ -8,13 +8,10 @@ import { errorIn } from "@reefkv/database/internal"
 import type { OnEvent } from "@reefkv/database/internal/api"
 import type { EmbeddedStore } from "@reefkv/embedded/internal"
 import { pdpb } from "@reefkv/wire"
+import { restoreRecordName } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 
-/**
- * The name of the record that marks an unfinished restore. It is copied from `restoreMark.ts` in the package `backup`,
- * because `open` must not load that package.
- */
-const markName = "restore"
+const markName = restoreRecordName()
 const answerMs = 2_000
 const repeatsMax = 2
 

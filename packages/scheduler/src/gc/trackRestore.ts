@@ -1,12 +1,13 @@
 /**
  * Tracks in memory whether a restore into the cluster is unfinished, so that the status and the calls of an embedded store
- * need not read the disk. A restore creates the record "restore" before its first write, and removes it after its last check.
+ * need not read the disk.
  */
 import { pdpb } from "@reefkv/wire"
+import { restoreRecordName } from "@reefkv/wire/internal"
 import { Effect, Semaphore } from "effect"
 import type { UpdateBackupState } from "./backupState.ts"
 
-const markName = "restore"
+const markName = restoreRecordName()
 
 export const trackRestore = Effect.fnUntraced(function* (update: UpdateBackupState) {
   let isUnfinished = false
