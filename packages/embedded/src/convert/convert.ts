@@ -226,7 +226,8 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
         return yield* refusal(`cannot finish the conversion to ${chosen.kind}: ${join(target, part.name)} ${found}`)
       }
       if (copy.mark?.state === "retired") return yield* refusal(`${join(target, part.name)}: ${explainMark(copy.mark)}`)
-      // Compare only parts that are not published yet. A published part may have run since, and then differs.
+      // Compare the copy with its source only while the copy is still marked as unfinished. Once that mark is removed, a
+      // store may have opened the copy and written to it.
       if (copy.mark !== undefined) yield* verifyCopy(options, part, factory)
     }
   } else {

@@ -72,8 +72,8 @@ type KeyColumns<Key> = Key extends readonly [infer Only]
   : { [I in keyof Key & `${number}` as `_key${I}`]: Key[I] }
 
 /**
- * The key columns of a collection. A collection with `keyFields` needs none, because its key is among its fields. Such
- * a collection is recognized by having a type for new rows.
+ * The key columns of a collection. A collection with `keyFields` needs none, because its key is among its fields. Only
+ * such a collection has `create`, so `NewRowOf` is `never` for any other collection.
  */
 type Keys<Of> = Of extends { readonly "~key"?: unknown; "~new"?(value: never): void }
   ? [NewRowOf<Of>] extends [never]

@@ -6,7 +6,10 @@
 import { compareEnds, type metapb } from "@reefkv/wire"
 import { keyBeforeEnd, type RegionTree } from "./RegionTree.ts"
 
-/** The maximum number of remembered parents. If one is dropped, the stores of its gap count as unknown. */
+/**
+ * The most regions that are remembered as they were before a split. If such a region is forgotten while a part of it has
+ * not reported yet, the scheduler cannot tell which stores have that part's keys.
+ */
 const parentsMax = 1_024
 
 type Range = Pick<metapb.Region, "startKey" | "endKey">

@@ -35,9 +35,9 @@ export const hasQuorum = (peers: ReadonlyArray<metapb.Peer>, lost: ReadonlyArray
   isQuorum(confStateOf({ peers }), (id) => peers.some((peer) => peer.id === id && !lost.includes(peer.storeId)))
 
 /**
- * True if the region still serves requests with the votes of its damaged replicas. A quorum is not enough: some voter
- * must also be able to serve as leader. A damaged leader that does not serve has found no such successor, for example
- * because the intact replica needs a snapshot.
+ * True if the region can still serve requests when its damaged replicas are counted as voters. It needs a quorum, and
+ * also a voter that can serve requests as the leader. If the leader is damaged and rejects requests, it has failed to
+ * transfer its leadership, for example because the intact replica needs a snapshot. The region then serves nothing.
  */
 const servesWithDamagedVoters = (
   peers: ReadonlyArray<metapb.Peer>,

@@ -284,7 +284,10 @@ class Replay {
     this.tryCopy(`without power at byte ${at} of ${syncedEnd} to ${end}`, disk.fork(), lose, disk.pendingWrites - lost)
   }
 
-  /** Executes the call, and tests a copy after a power loss during it, which must not have any part of the call. */
+  /**
+   * Executes the call. Then simulates a power loss during the call, by cutting a copy of the Raft log's journal inside
+   * the call's bytes. That copy must recover to the state before the call.
+   */
   private tearLog(call: Exclude<DiskCall, { readonly type: "rot" }>): void {
     const before = this.disk.fork()
     const start = lengthOf(logJournalOf(this.directory))

@@ -66,8 +66,8 @@ export class BlockReads {
       onVerdict(known === undefined || isCorruptPage(verdict) ? verdict : known)
       this.read(block, { isRepeated: false })
     }
-    // For a region's only copy, check the pages even if a mismatch is known. The client sees this error, and it must
-    // not depend on whether the background check ran first.
+    // If the region has no other replica, check the engine's pages even if a row digest is already known to mismatch.
+    // The client then gets the error, which must be the same whether or not the background check found the damage first.
     if (known === undefined || router.isOnlyCopy?.(regionId) === true) pageChecks.ask(backupTs, onKnown)
     else onKnown(known)
   }

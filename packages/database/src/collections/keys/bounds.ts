@@ -54,7 +54,8 @@ export const rangesOf = <Value>(
   for (let at = nullsFrom; to !== undefined && at < to.length; at++) {
     if (from?.[at] === null || to[at] === null || to[at] === undefined) continue
     const nulls = tuplesWith(startOf([...to.slice(0, at), null]))
-    // If the range starts at lower values of the earlier fields, the nulls lie in its middle and become a hole.
+    // If the range starts below the earlier fields of `to`, these nulls lie inside it, and the scan must skip them. For
+    // example, a range from [1, 5] to [2, 5] contains [2, null]. Otherwise the range can start after the nulls.
     if (Buffer.compare(all.start, startOf(to.slice(0, at))) < 0) holes.push(nulls)
     else all = within(all, { start: nulls.end, end: all.end })
   }

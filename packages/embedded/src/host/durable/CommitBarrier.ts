@@ -129,7 +129,10 @@ export class CommitBarrier implements FeedRules {
     while (this.demands === before) yield* Effect.sleep(demandCheckMs)
   })
 
-  /** Records that a call waits for the archive although it has not sent a request to the store yet. */
+  /**
+   * Wakes `awaitDemand` for a caller that needs the archive but does not pass this barrier, such as a transaction that
+   * waits for a standby to catch up.
+   */
   onDemand(): void {
     this.demands++
   }

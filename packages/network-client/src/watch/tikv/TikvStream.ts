@@ -29,7 +29,7 @@ const shortValueBytesMax = 255
  */
 export const prewrittenBytesMax = 8 * 1_048_576
 
-/** One registration. */
+/** A Watcher's subscription to one region. It routes TiKV's events for that subscription back to the Watcher. */
 interface Route {
   readonly user: User
   /** The request id that the Watcher uses. `requestId` is the id that is sent to TiKV. */

@@ -93,8 +93,8 @@ const ofOneMachine = {
   movesMax: () => 0
 } as const
 /**
- * Defaults for faults of one disk. Each replica may leave once and return once, however often the disk usage crosses
- * the limit.
+ * Defaults for faults of one disk. The scheduler may move each replica twice: away from the faulty store, and back to
+ * it. More moves fail the test, even if the disk fills up and is freed several times.
  */
 const ofOneDisk = { victims: [1], stores: [4], repeats: [2, 4], pauseMs: [6_000, 10_000], movesMax: () => 2 } as const
 
