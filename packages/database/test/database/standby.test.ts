@@ -27,7 +27,7 @@ const recording = (txn) => {
     const real = txn[name]
     const value = (key, ...rest) => {
       steps.add(equalBytes(Buffer.from(key), fillerKey("")) ? "force" : "write")
-      return real(key, ...rest)
+      return real.call(txn, key, ...rest)
     }
     Object.defineProperty(txn, name, { value, configurable: true })
   }
