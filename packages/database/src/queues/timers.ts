@@ -47,66 +47,60 @@ export const sendOccurrences = async (
   alarm: Alarm,
   signal: AbortSignal
 ): Promise<void> => {
-  const { clock } = host.background
   const { name: queue } = messages
-  // The cast is safe, because the timer rows hold the names of schedules; see `QueueRows`.
-  const names = messages as unknown as Names
-  let lookedAtAllMs = Number.NEGATIVE_INFINITY
+  const timers = new DueTimers(host, messages, alarm, signal)
+  while (!signal.aborted) {
+    try {
+      const nextMs = (await host.stored.mayHaveWork(queue)) ? await timers.step() : lookAgainMs
+      if (nextMs > 0) await alarm.wait(Math.min(nextMs, lookAgainMs))
+    } catch (error) {
+      reportFailure(host, `reading the schedules of ${queue}`, error)
+      await host.background.clock.pause(lookAgainMs, signal)
+    }
+  }
+}
+
+/** Finds the due timers of one queue, and sends their occurrences. */
+class DueTimers {
+  private readonly host: ScheduleHost
+  private readonly messages: Messages
+  private readonly alarm: Alarm
+  private readonly signal: AbortSignal
+  private readonly slowSends = new Set<string>()
+  private lookedAtAllMs = Number.NEGATIVE_INFINITY
   /**
    * The time from which the next scan starts. A scan from the very beginning has to skip the tombstones of deleted
    * timers, so it runs only at intervals.
    */
-  let fromMs = 0
+  private fromMs = 0
   /** The clock offset to which all dates of the queue were last adjusted. */
-  let followedOffsetMs: number | undefined
+  private followedOffsetMs: number | undefined
 
-  const send = (name: string): Promise<boolean> =>
-    host
-      .transaction((tx) => sendDue(host, queue, new QueueRows(tx, messages), name))
-      .then(
-        () => true,
-        (error: unknown) => {
-          // Report the error and continue with the other schedules. This schedule may have a time zone that only a
-          // newer runtime knows.
-          reportFailure(host, `sending a repeating job of ${queue}`, error)
-          return false
-        }
-      )
-
-  const slowSends = new Set<string>()
-  /**
-   * Sends a schedule's due occurrences, and moves a slow send to the background. Returns false if the send has failed
-   * or has not ended yet.
-   */
-  const sendOrLeave = async (name: string): Promise<boolean> => {
-    if (slowSends.has(name)) return false
-    const ended = new AbortController()
-    const sending = send(name).finally(() => ended.abort(null))
-    await clock.pause(sendWaitMs, ended.signal)
-    if (ended.signal.aborted || slowSends.size >= slowSendsMax) return sending
-    slowSends.add(name)
-    host.background.run(async () => {
-      const isSent = await sending
-      slowSends.delete(name)
-      if (isSent) alarm.ring()
-    })
-    return false
+  constructor(host: ScheduleHost, messages: Messages, alarm: Alarm, signal: AbortSignal) {
+    this.host = host
+    this.messages = messages
+    this.alarm = alarm
+    this.signal = signal
   }
 
   /** Sends all due occurrences, and returns the time until the next schedule is due. */
-  const step = async (): Promise<number> => {
+  async step(): Promise<number> {
+    const { host, messages, signal } = this
+    const { clock } = host.background
+    // The cast is safe, because the timer rows hold the names of schedules; see `QueueRows`.
+    const names = messages as unknown as Names
     const snapshot = host.snapshot()
     const table = snapshot.in(names)
     const timestamp = await snapshot.timestamp()
     const startMs = clock.nowMs()
     const clockOffsetMs = await clockOffsetOf(host.store)
     const nowMs = msOf(timestamp) - clockOffsetMs
-    const isNewOffset = clockOffsetMs !== followedOffsetMs
+    const isNewOffset = clockOffsetMs !== this.followedOffsetMs
     // After the clock was set back, check all schedules, because any of them can now be too far in the future.
     const untilMs = isNewOffset && clockOffsetMs > 0 ? Number.POSITIVE_INFINITY : nowMs
     let hasFailed = false
-    const looksAtAll = isNewOffset || nowMs - lookedAtAllMs > overlapMs
-    let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : fromMs]
+    const looksAtAll = isNewOffset || nowMs - this.lookedAtAllMs > overlapMs
+    let from: [string, number] | QueueKey = ["timer", looksAtAll ? 0 : this.fromMs]
     let firstFailedMs = nowMs
     let next: QueueKey | undefined
     let hasSent = false
@@ -118,7 +112,7 @@ export const sendOccurrences = async (
       if (due.length > 0 && host.background.isDeferred()) return deferredMs
       await Promise.all(
         due.map(async ([[, atMs], name]) => {
-          if (await sendOrLeave(name)) hasSent = true
+          if (await this.sendOrLeave(name)) hasSent = true
           else if (atMs > nowMs) hasFailed = true
           else firstFailedMs = Math.min(firstFailedMs, atMs)
         })
@@ -126,25 +120,52 @@ export const sendOccurrences = async (
       next = page[due.length]?.[0]
       from = next ?? from
     } while (next !== undefined && next[1] <= untilMs && !signal.aborted)
-    fromMs = firstFailedMs - overlapMs
-    if (looksAtAll) lookedAtAllMs = nowMs
+    this.fromMs = firstFailedMs - overlapMs
+    if (looksAtAll) this.lookedAtAllMs = nowMs
     if (isNewOffset && !host.background.isDeferred()) {
       await followDates(host, messages, "all", signal)
       if (hasFailed) return lookAgainMs
-      followedOffsetMs = clockOffsetMs
+      this.followedOffsetMs = clockOffsetMs
     }
     // Scan again at once, because the snapshot lacks the new times of the schedules that were just sent.
     if (hasSent) return 0
     return (next?.[1] ?? Number.POSITIVE_INFINITY) - nowMs - (clock.nowMs() - startMs)
   }
 
-  while (!signal.aborted) {
-    try {
-      const nextMs = (await host.stored.mayHaveWork(queue)) ? await step() : lookAgainMs
-      if (nextMs > 0) await alarm.wait(Math.min(nextMs, lookAgainMs))
-    } catch (error) {
-      reportFailure(host, `reading the schedules of ${queue}`, error)
-      await clock.pause(lookAgainMs, signal)
-    }
+  /**
+   * Sends a schedule's due occurrences, and moves a slow send to the background. Returns false if the send has failed
+   * or has not ended yet.
+   */
+  private async sendOrLeave(name: string): Promise<boolean> {
+    const { alarm, host, slowSends } = this
+    const { clock } = host.background
+    if (slowSends.has(name)) return false
+    const ended = new AbortController()
+    const sending = this.send(name).finally(() => ended.abort(null))
+    await clock.pause(sendWaitMs, ended.signal)
+    if (ended.signal.aborted || slowSends.size >= slowSendsMax) return sending
+    slowSends.add(name)
+    host.background.run(async () => {
+      const isSent = await sending
+      slowSends.delete(name)
+      if (isSent) alarm.ring()
+    })
+    return false
+  }
+
+  private send(name: string): Promise<boolean> {
+    const { host, messages } = this
+    const { name: queue } = messages
+    return host
+      .transaction((tx) => sendDue(host, queue, new QueueRows(tx, messages), name))
+      .then(
+        () => true,
+        (error: unknown) => {
+          // Report the error and continue with the other schedules. This schedule may have a time zone that only a
+          // newer runtime knows.
+          reportFailure(host, `sending a repeating job of ${queue}`, error)
+          return false
+        }
+      )
   }
 }
