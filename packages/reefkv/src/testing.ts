@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { embeddedOf, millisOf } from "@reefkv/database/internal"
 import { type Database, type Duration, KvError } from "@reefkv/database/internal/api"
-import { inMemory, type OpenOptions, open } from "./open.ts"
+import { inMemory, type OpenOptions } from "./open/OpenOptions.ts"
+import { open } from "./open.ts"
 
 export type {
   FaultOptions,

@@ -1,3 +1,4 @@
+/** What `open`, `connect` and `simulate` tell a database about its store and its surroundings. */
 import type { OnEvent } from "../events/events.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import type { Clock, PeekTime } from "../time/Clock.ts"

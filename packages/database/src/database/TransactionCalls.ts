@@ -1,3 +1,4 @@
+/** The methods of `tx`, for one run of a transaction's function. `DatabaseTransaction` documents them. */
 import type { StoreTransaction } from "@reefkv/client/facade"
 import type { KeyPart } from "@reefkv/format"
 import { type CallScope, wrapMethods, wrapperOfClass } from "../calls/publicCalls.ts"

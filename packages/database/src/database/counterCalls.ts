@@ -1,3 +1,4 @@
+/** The methods of `db` for counters. */
 import { callingTransaction } from "@reefkv/client/internal"
 import { listCounters } from "../collections/lists/counterList.ts"
 import { Adder } from "../counters/Adder.ts"

@@ -1,3 +1,4 @@
+/** The tables and queues that `db.in` returns. Each of their writes is its own transaction. */
 import { checkOfCaller } from "@reefkv/client/internal"
 import type { KeyPart } from "@reefkv/format"
 import { attachMeter, startingMeter } from "../calls/CallMeter.ts"

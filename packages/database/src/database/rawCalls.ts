@@ -1,3 +1,4 @@
+/** The object `db.raw`. It also carries the internals that `reefkv/sql`, `reefkv/testing` and the adapters need. */
 import type { ByteStore, Store } from "@reefkv/client/facade"
 import { defaultTimeoutMs } from "@reefkv/client/internal"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"

@@ -1,3 +1,7 @@
+/**
+ * Runs the function of a transaction, for the program or for a queue. The store repeats the function after a conflict.
+ * This module repeats it if one of its writes had to wait for a unique index.
+ */
 import type { Store, StoreTransaction, TransactionOptions } from "@reefkv/client/facade"
 import { AwaitedCalls } from "@reefkv/client/internal"
 import type { CallMeter } from "../calls/CallMeter.ts"

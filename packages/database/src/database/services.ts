@@ -1,3 +1,4 @@
+/** Creates the long-lived parts of one database, which its tables, transactions and queues share. */
 import type { Store } from "@reefkv/client/facade"
 import { WriteQueue } from "@reefkv/client/internal"
 import { SlowCalls } from "../calls/SlowCalls.ts"

@@ -1,3 +1,4 @@
+/** The object that `db.snapshot` returns. */
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { directScope, wrapMethods } from "../calls/publicCalls.ts"
 import { listCounters } from "../collections/lists/counterList.ts"

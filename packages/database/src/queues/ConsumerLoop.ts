@@ -1,3 +1,4 @@
+/** One running consumer: it takes messages while it has room, starts their jobs, and winds down after a stop. */
 import { generatedId, serialOf } from "@reefkv/format/internal"
 import { deferredMs } from "../background/Background.ts"
 import { errorIn } from "../errors/errors.ts"

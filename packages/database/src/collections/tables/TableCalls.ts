@@ -1,3 +1,4 @@
+/** The methods of a table that can write. contract/Table.ts documents them. */
 import type { KeyPart } from "@reefkv/format/internal"
 import { partsOf } from "../../store/storedKey.ts"
 import type { Duration } from "../../time/duration.ts"

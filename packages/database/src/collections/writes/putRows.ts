@@ -1,3 +1,7 @@
+/**
+ * `put` and `insert`, for one row and for many. A call validates and encodes its values at once, and then queues a
+ * body that writes them in a transaction.
+ */
 import { decodeValue, type KeyPart, unpackKey } from "@reefkv/format/internal"
 import { CollectionError } from "../../errors/errors.ts"
 import { orElse } from "../../schemas/compare.ts"
