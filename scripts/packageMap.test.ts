@@ -40,10 +40,10 @@ test.each([
 ])("each step of a %s is in the linked file, and the file of the outer step calls it", (_, walk) => {
   const steps = [...walk.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
   expect(steps.length).toBeGreaterThan(5)
-  const callers = [read("src/database/Database.ts")]
+  const callers = [read("src/database/makeDatabase.ts")]
   for (const [, indent = "", name, path = ""] of steps) {
     const depth = indent.length / 2
-    expect(read(path)).toContain(`export const ${name} =`)
+    expect(read(path)).toMatch(new RegExp(`export (const|class) ${name}\\b`))
     expect(callers[depth]).toMatch(new RegExp(`\\b${name}[(<]`))
     callers[depth + 1] = read(path)
   }
