@@ -38,6 +38,7 @@ const listReads = {
   toArray: [],
   values: []
 }
+const listWrites = { delete: [], patch: [{ age: 1 }, {}], update: [same, {}] }
 const tableReads = {
   by: ["name", "ada", {}],
   byAny: ["name", ["ada"], {}],
@@ -106,11 +107,8 @@ const subjects = {
   table: [(use) => use(db.in(users)), () => ({ ...table(), watch: [{}] })],
   "table of tx": [(use) => db.transaction((tx) => use(tx.in(users))), table],
   "table of a snapshot": [(use) => use(db.snapshot().in(users)), () => tableReads],
-  list: [
-    (use) => use(db.in(users).list()),
-    () => ({ ...listReads, delete: [], patch: [{ age: 1 }, {}], update: [same, {}] })
-  ],
-  "list of find": [(use) => use(db.in(users).find({})), () => ({ ...listReads, explain: [{}] })],
+  list: [(use) => use(db.in(users).list()), () => ({ ...listReads, ...listWrites })],
+  "list of find": [(use) => use(db.in(users).find({})), () => ({ ...listReads, ...listWrites, explain: [{}] })],
   "list of counters": [(use) => use(db.counters()), () => ({ keys: [], page: [], toArray: [], values: [] })],
   queue: [
     (use) => use(db.in(mails)),
@@ -249,9 +247,11 @@ describe.each(Object.keys(subjects))("%s", (subject) => {
   test("a method works as a callback", () =>
     eachMethod(async (name, args, call) => {
       // The `delete` of a list has no use as a callback that would be worth the risk of deleting all rows.
-      if (subject === "list" && name === "delete") return
+      if (subject.startsWith("list") && name === "delete") return
       // Some calls fail for another cause, such as `flushBackup` without a backup.
       const expected = await call((method, ...all) => method(...all))
+      // A parameter with a default value would lower the `length` of the method, and be refused.
+      expect([name, expected?.message ?? ""]).toEqual([name, expect.not.stringContaining("would be ignored")])
       const isOfKey = subject.startsWith("table") && takeParts.includes(name)
       const all = asCallback[args.length] ?? []
       const ways = isOfKey ? all.slice(0, 3) : refuseIndex.includes(name) ? all.toSpliced(3, 2) : [...all]

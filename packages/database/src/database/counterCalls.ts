@@ -10,7 +10,7 @@ import type { Services } from "./services.ts"
 type CounterCalls = Pick<Database, "add" | "counters" | "deleteCounter" | "deleteCounters" | "expiresIn" | "total">
 
 export const counterCalls = (services: Services): CounterCalls => {
-  const { forWrites, queries, reader, shapes, startExpiry, store, writes } = services
+  const { queries, reader, shapes, startExpiry, store, writes } = services
   const adder = new Adder(store, writes)
   return {
     add: (key, amount, options) => {
@@ -29,7 +29,9 @@ export const counterCalls = (services: Services): CounterCalls => {
     },
     deleteCounters: (options) => {
       queries.checkOutside("db.deleteCounters")
-      return writes.track("writes", async () => (await rareChanges()).deleteCounters(forWrites, writes, options))
+      return writes.track("writes", async () =>
+        (await rareChanges()).deleteCounters(store.for("write"), writes, options)
+      )
     }
   }
 }

@@ -20,14 +20,15 @@ type Key = ReadonlyArray<KeyPart>
 
 /** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
 export const directAccess = (services: Services, batchShare = 1): WriteAccess => {
-  const { forListWrites, forWrites, queries, reader, shapes, stores, writes } = services
+  const { queries, reader, shapes, store, writes } = services
   const inRowOrder = orderOfRows(writes)
   return {
     batchShare,
     shapes,
     reader,
-    makeCurrent: () => stores.makeCurrent(forWrites),
-    write: (body, isIsolated) => (isIsolated ? forListWrites.transaction(body, {}) : forWrites.transaction(body)),
+    makeCurrent: () => store.makeCurrent("write"),
+    write: (body, isIsolated) =>
+      isIsolated ? store.for("listWrite").transaction(body, {}) : store.for("write").transaction(body),
     writes,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write method of db")

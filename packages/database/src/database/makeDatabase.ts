@@ -18,6 +18,7 @@ import { counterCalls } from "./counterCalls.ts"
 import type { Database, DatabaseTransaction } from "./Database.ts"
 import type { DatabaseOptions } from "./DatabaseOptions.ts"
 import { directAccess, directTables } from "./directTables.ts"
+import type { Purpose } from "./InternalStore.ts"
 import { rareChanges } from "./loadChanges.ts"
 import { rawCalls } from "./rawCalls.ts"
 import { runTransaction } from "./runTransaction.ts"
@@ -27,9 +28,9 @@ import type { TransactionHost } from "./TransactionCalls.ts"
 
 export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => {
   const host = withQueues(makeServices(raw, options), options.processName)
-  const { background, clock, queries, shapes, store, stores, writes } = host
+  const { background, clock, queries, rawStore, shapes, store, writes } = host
   const tables = directAccess(host, options.batchShare)
-  const queued = throughQueue(stores.raw, writes)
+  const queued = throughQueue(rawStore, writes)
   const live = makeLive({ store, shapes, clock, context: queries }, background.signal)
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= hold(closeDatabase(host, options.isEmbedded)))
@@ -42,7 +43,7 @@ export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => 
     deleteExpired: (collection, options) => {
       queries.checkOutside("db.deleteExpired")
       return writes.track("writes", async () =>
-        (await rareChanges()).deleteExpiredRows(host.forWrites, shapes, collection, options)
+        (await rareChanges()).deleteExpiredRows(store.for("write"), shapes, collection, options)
       )
     },
     ...counterCalls(host),
@@ -57,11 +58,11 @@ export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => 
 
 /** Adds the queues. They run their own transactions, and a transaction can send to a queue. */
 const withQueues = (services: Services, processName: string | undefined): TransactionHost => {
-  const { background, forDecisions, forWrites, onEvent, shapes, store, writes } = services
-  const transactionIn =
-    (given: Store): Transact =>
+  const { background, onEvent, shapes, store, writes } = services
+  const transactionFor =
+    (purpose: Purpose): Transact =>
     (body, options) =>
-      runTransaction(host, given, body, options)
+      runTransaction(host, purpose, body, options)
   const queues: Queues = new Queues(
     {
       store,
@@ -69,9 +70,9 @@ const withQueues = (services: Services, processName: string | undefined): Transa
       background,
       onEvent,
       processName,
-      transaction: transactionIn(store),
-      write: transactionIn(forWrites),
-      writeIfChanged: transactionIn(forDecisions),
+      transaction: transactionFor("plain"),
+      write: transactionFor("write"),
+      writeIfChanged: transactionFor("decision"),
       snapshot: (options) => {
         const view = store.snapshot(options)
         return { in: (rows) => new TableReads({ shapes, reader: () => view }, rows), timestamp: view.timestamp }
@@ -94,19 +95,19 @@ const programTransaction = <A>(
   const all = signal === undefined ? options : { ...options, signal }
   const inJob = inCallingJob(body)
   const run = (meter?: CallMeter) =>
-    host.writes.track("transactions", () => runTransaction(host, host.forApplication, inJob, all, meter))
+    host.writes.track("transactions", () => runTransaction(host, "program", inJob, all, meter))
   return host.slowCalls?.timeTransaction(run) ?? run()
 }
 
 const lock = async <A>(
-  { background, forDecisions, queries }: Services,
+  { background, queries, store }: Services,
   key: ReadonlyArray<KeyPart> | KeyPart,
   options: LockOptions,
   body: (lease: Lease) => A | Promise<A>
 ): Promise<A> => {
   queries.checkOutside("db.lock")
   const packed = storedKey(key, "lock")
-  const locking = withLock(forDecisions, packed, describeKey(partsOf(key)), options, background, body)
+  const locking = withLock(store.for("decision"), packed, describeKey(partsOf(key)), options, background, body)
   // Register the lock as background work, so that `close` waits briefly for its release. Otherwise the next process
   // would have to wait until the lease has ended.
   background.run(async () => {

@@ -3,22 +3,11 @@
  * showing its bytes.
  */
 import { KvError } from "@reefkv/client"
-import type { Store } from "@reefkv/client/facade"
-import { ownTransaction } from "@reefkv/client/internal"
 import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
 import { describeGroupRow } from "../queues/groupNames.ts"
 
-/**
- * Wraps a store so that the errors of its transactions have readable key names. A transaction without options is an
- * internal transaction of this package, and gets the options `ownTransaction`.
- */
-export const withNamedKeys = (store: Store): Store => ({
-  ...store,
-  transaction: (body, options = ownTransaction) => store.transaction(body, options).catch(throwNamed)
-})
-
-const throwNamed = (error: unknown): never => {
+export const throwNamed = (error: unknown): never => {
   throw named(error)
 }
 

@@ -18,7 +18,7 @@ export const rawCalls = (
   queued: ByteStore,
   { embedded, timeoutMs = defaultTimeoutMs }: DatabaseOptions
 ): ByteStore => {
-  const { background, forApplication, onEvent, queries, shapes, slowCalls, store, stores } = host
+  const { background, onEvent, queries, shapes, slowCalls, store } = host
   const scopeOf = (prefix: string): CallScope => ({ ...directScope(slowCalls, "raw", prefix), isRaw: true })
   const snapshot: ByteStore["snapshot"] =
     slowCalls === undefined ? queued.snapshot : (...args) => wrapMethods(queued.snapshot(...args), scopeOf("snapshot."))
@@ -27,8 +27,8 @@ export const rawCalls = (
       permit.begin()
       // Bring a standby up to date first, because the write may read outside its transactions to list the rows that it
       // deletes.
-      const start = () => write((body, options) => runTransaction(host, forApplication, body, options))
-      return stores.makeCurrent(store)?.then(start) ?? start()
+      const start = () => write((body, options) => runTransaction(host, "program", body, options))
+      return store.makeCurrent("plain")?.then(start) ?? start()
     })
   const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }
   addInternals(calls, { store: raw, shapes, background, queries, onEvent, timeoutMs }, embedded)

@@ -2,23 +2,24 @@
  * Runs the function of a transaction, for the program or for a queue. The store repeats the function after a conflict.
  * This module repeats it if one of its writes had to wait for a unique index.
  */
-import type { Store, StoreTransaction, TransactionOptions } from "@reefkv/client/facade"
+import type { StoreTransaction, TransactionOptions } from "@reefkv/client/facade"
 import { AwaitedCalls } from "@reefkv/client/internal"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { KvError } from "../errors/errors.ts"
 import type { DatabaseTransaction } from "./Database.ts"
+import type { Purpose } from "./InternalStore.ts"
 import { makeTransaction, type TransactionHost } from "./TransactionCalls.ts"
 import { TransactionPlans } from "./TransactionPlans.ts"
 
 export const runTransaction = async <A>(
   host: TransactionHost,
-  given: Store,
+  purpose: Purpose,
   body: (tx: DatabaseTransaction) => A | Promise<A>,
   options?: TransactionOptions,
   meter?: CallMeter
 ): Promise<A> => {
-  const { clock, forApplication, queries, shapes, stores, unfilled, writes } = host
+  const { clock, queries, shapes, store, unfilled, writes } = host
   if (typeof body !== "function") {
     const message = `transaction needs a function, got ${typeof body}`
     throw new KvError({ reason: "invalid-argument", message })
@@ -32,8 +33,8 @@ export const runTransaction = async <A>(
     last = txn
     runs += 1
     if (meter !== undefined) meter.attempts = runs
-    const awaited = given === forApplication ? new AwaitedCalls(txn) : undefined
-    const access = transactionAccess(shapes, txn, stores.intendWriteIn(txn), meter, plans, awaited)
+    const awaited = purpose === "program" ? new AwaitedCalls(txn) : undefined
+    const access = transactionAccess(shapes, txn, store.intendWriteIn(txn), meter, plans, awaited)
     const result = await body(makeTransaction(host, txn, access))
     const checking = awaited?.check()
     if (checking !== undefined) await checking
@@ -44,12 +45,12 @@ export const runTransaction = async <A>(
     const refusal = unfilled.refusalIn(txn)
     if (refusal !== undefined) throw refusal
     if (writes.snapshots !== undefined) await writes.snapshots
-    if (given === forApplication) writes.checkNotGivenUp()
+    if (purpose === "program") writes.checkNotGivenUp()
     return result
   }
   for (let left = options, firstMs: number | undefined; ;) {
     try {
-      return await given.transaction(run, left)
+      return await store.for(purpose).transaction(run, left)
     } catch (error) {
       const refusal = last && unfilled.refusalIn(last)
       if (refusal === undefined || runs === options?.attempts) throw plans.explained(error)

@@ -12,9 +12,8 @@ import { QueryContext } from "../live/QueryContext.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import { realClock } from "../time/Clock.ts"
 import type { DatabaseOptions } from "./DatabaseOptions.ts"
-import { withNamedKeys } from "./namedKeys.ts"
+import { internalStore } from "./InternalStore.ts"
 import { makeSchemaChanges } from "./SchemaChanges.ts"
-import { withSnapshotIsolation } from "./snapshotIsolation.ts"
 import { withStandby } from "./standby.ts"
 
 export type Services = ReturnType<typeof makeServices>
@@ -30,13 +29,9 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
     timeoutMs
   } = options
   const onEvent = guarded(options.onEvent)
-  const stores = withStandby(raw, options, clock)
-  const { background } = stores
-  const forApplication = withNamedKeys(stores.store)
-  const store = withSnapshotIsolation(forApplication)
-  const forDecisions = withSnapshotIsolation(withNamedKeys(stores.forDecisions))
-  const forListWrites = withNamedKeys(stores.forWrites)
-  const forWrites = withSnapshotIsolation(forListWrites)
+  const standby = withStandby(raw, options, clock)
+  const { background } = standby
+  const store = internalStore(standby)
   const unfilled = new UnfilledUnique(clock, leaseMs, (definition) => indexer.fillUnique(definition), timeoutMs)
   const shapes = new Shapes(store, clock, leaseMs, (one) => indexer.fillInBackground(one), onEvent, unfilled)
   const rewritten = new RewrittenRows(store)
@@ -48,12 +43,9 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
     newestNow: queries.outside("a read method of db", newestNow)
   })
   return {
-    stores,
     store,
-    forApplication,
-    forDecisions,
-    forListWrites,
-    forWrites,
+    /** The store for `db.raw`, whose keys are not rows. */
+    rawStore: standby.raw,
     background,
     clock,
     onEvent,

@@ -45,6 +45,8 @@ export interface CatchUp {
   readonly archive: string
 }
 
+export type Standby = ReturnType<typeof withStandby>
+
 /**
  * Returns a variant of the store for each kind of operation. Without standby options, every variant is `given` itself.
  */
