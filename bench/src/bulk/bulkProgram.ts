@@ -77,7 +77,7 @@ const work: Record<BulkCase, () => Promise<unknown>> = {
   // Release 0.13 warns of the option, and chooses its batches itself.
   update: () => table.by("status", "paid").patch({ status: "done" }, { batchSize: updatedRows }),
   expiry: async () => {
-    // The cleanup deletes the expiry entry with the latest time last; see docs/formats.md.
+    // The cleanup deletes the expiry entry with the latest time last; see docs/internals/formats.md.
     const entries = { prefix: Uint8Array.of(2, 0, 0x15, 2), reverse: true, limit: 1 }
     const [last] = await db.raw.snapshot().scan(entries).toArray()
     while (last !== undefined && (await db.raw.snapshot().get(last[0])) !== undefined) await sleep(pollMs)
