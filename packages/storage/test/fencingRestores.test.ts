@@ -3,7 +3,7 @@ import { kvrpcpb } from "@reefkv/wire"
 import { fenceSource, restoreFenceMs } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import { rawBatchPut } from "../src/raw/batchPut.ts"
-import { fencingRestores } from "../src/runner/fencingRestores.ts"
+import { RestoreFences } from "../src/runner/fencingRestores.ts"
 
 /** `send` returns what became of a batch. The scheduler reads the fence at once, and its answer takes `answerMs`. */
 const start = () => {
@@ -14,15 +14,19 @@ const start = () => {
       world.nowMs += world.answerMs
       return world.isDown ? Effect.fail("down") : Effect.succeed(name === "restorer" ? world.fence : undefined)
     })
-  const run = fencingRestores(
-    (_command, _request, _deadlineMs, done) => done({ error: "" }),
+  const fences = new RestoreFences(
     { clocks: { monotonicMs: () => world.nowMs }, scheduler: { backupRecord } },
     Effect.runFork
   )
+  const run = (command, request, done) => {
+    const start = () => done({ error: "" })
+    if (fences.mustConfirm(request)) fences.confirm({ command, request }, done, start)
+    else start()
+  }
   const send = (fence?: string) =>
     new Promise((resolve) => {
       const context = kvrpcpb.Context.create(fence ? { requestSource: fenceSource("restorer", fence) } : {})
-      run(rawBatchPut, kvrpcpb.RawBatchPutRequest.create({ context }), 0, ({ error, regionError }) =>
+      run(rawBatchPut, kvrpcpb.RawBatchPutRequest.create({ context }), ({ error, regionError }) =>
         resolve(regionError?.serverIsBusy ? "busy" : error || "written")
       )
     })

@@ -132,7 +132,7 @@ test("a scan above the usual limit is built in several event-loop ticks, and has
       const account = new ReplyMemory(1e9, () => {}).client("test", () => {}).account({})
       const request = command.method.request.create({ context: world.context(), version: 50n, limit: 200, reverse })
       const { promise, resolve } = Promise.withResolvers()
-      world.storage.run(command, request, 0, resolve, undefined, account.reserve({ bytes: 1e6, advice: "" }))
+      world.storage.run(command, request, 0, resolve, { reservation: account.reserve({ bytes: 1e6, advice: "" }) })
       expect(Bun.peek.status(promise)).toBe("pending")
       expect(pairsIn(await promise)).toEqual(pairsIn(await ask(plain[kind], command, { limit: 200, reverse })))
       expect((await ask(world, command, { limit: 200, reverse })).regionError.message).toContain("4000 bytes")

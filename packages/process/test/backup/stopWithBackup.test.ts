@@ -4,8 +4,14 @@ import { makeNodeStops } from "@reefkv/server/internal"
 import { backuppb, services } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { WriteStop } from "../../../storage/src/runner/WriteStop.ts"
+import { WriteStop, writesStopped } from "../../../storage/src/runner/WriteStop.ts"
 import { noteAll, stopWithBackup } from "../../src/backup/stopWithBackup.ts"
+
+/** Returns a store's `run`, which passes the requests that the gate admits to `start`. */
+const through = (gate, start) => (command, _request, _deadlineMs, answer) => {
+  const done = gate.admit(command.method, answer)
+  return done === undefined ? answer(command.regionError(writesStopped)) : start(done)
+}
 
 const { KvCommit, RawPut } = services.Tikv.methods
 const minuteMs = 60_000
@@ -51,7 +57,7 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
   const start = Effect.fnUntraced(function* (id) {
     const own = yield* Scope.fork(scope)
     const gate = new WriteStop()
-    const run = gate.guard((_command, _request, _deadlineMs, done) => done("written"))
+    const run = through(gate, (done) => done("written"))
     const note = yield* Scope.provide(
       makeNodeStops(
         gate,
@@ -178,7 +184,7 @@ test(
 
 test("a stopping store lets a transaction commit or expire, but not prolong its locks", () => {
   const gate = new WriteStop()
-  const run = gate.guard((_command, _request, _deadlineMs, done) => done("run"))
+  const run = through(gate, (done) => done("run"))
   const names = ["KvPrewrite", "KvTxnHeartBeat", "KvCommit", "KvCheckTxnStatus", "KvResolveLock"]
   const admittedAt = (level) => {
     gate.level = level
@@ -219,7 +225,7 @@ test(
   onVirtualTime(function* () {
     const gate = new WriteStop()
     const running = []
-    const run = gate.guard((_command, _request, _deadlineMs, done) => running.push(done))
+    const run = through(gate, (done) => running.push(done))
     run({ method: RawPut }, {}, 0, () => {})
     const note = yield* makeNodeStops(gate, Effect.void)
     const answer = yield* Effect.forkChild(note({ node: "a", step: backuppb.StopStep.StopAll }))

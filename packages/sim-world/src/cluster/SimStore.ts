@@ -373,14 +373,9 @@ const kvHandlers = (
         replies.serve(
           from,
           (reservation, done) =>
-            storage.run(
-              command,
-              request,
-              0,
-              (response) => done(encode(command.method.response, response)),
-              undefined,
+            storage.run(command, request, 0, (response) => done(encode(command.method.response, response)), {
               reservation
-            ),
+            }),
           reply
         )
       }

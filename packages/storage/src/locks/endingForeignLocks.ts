@@ -8,14 +8,14 @@
  */
 import { regionError } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { ClientCall, Done } from "../command/ClientCall.ts"
+import type { CommandRequest } from "../command/Command.ts"
 import type { TakeTimestamp } from "../command/CommitTimestamps.ts"
-import { keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
+import { type keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
 import { expiryTimestamp } from "../gc/endExpired.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { LockSample } from "../gc/ResolvedRanges.ts"
 import type { Fork } from "../region/SlicedReads.ts"
-import type { Runner } from "../runner/Runner.ts"
-import { kvResolveLock } from "../txn/resolveLock.ts"
 
 /** The maximum number of replies that wait for a lock to be resolved. Further requests get ServerIsBusy. */
 const waitingMax = 4_096
@@ -29,12 +29,8 @@ interface ForeignLock {
   readonly lock: LockSample
 }
 
-export const endingForeignLocks = (
-  run: Runner["run"],
-  locks: OldLocks,
-  timestamp: TakeTimestamp,
-  fork: Fork
-): Runner["run"] => {
+/** Returns the function that makes the callback for the reply to a ResolveLock request of a client with limited rights. */
+export const endingForeignLocks = (locks: OldLocks, timestamp: TakeTimestamp, fork: Fork) => {
   let waiting = 0
   const end = ({ key, lock }: ForeignLock): Effect.Effect<void> =>
     expiryTimestamp(timestamp).pipe(
@@ -45,9 +41,11 @@ export const endingForeignLocks = (
       Effect.flatMap((isEnded) => (isEnded ? Effect.void : Effect.sleep(pauseMs)))
     )
 
-  return (command, request, deadlineMs, done, trace, reservation) => {
-    const mayWrite = command.method.path === kvResolveLock.method.path ? keyFilterOf(request) : undefined
-    if (mayWrite === undefined) return run(command, request, deadlineMs, done, trace, reservation)
+  return <Request extends CommandRequest, Response>(
+    { command, request }: ClientCall<Request, Response>,
+    mayWrite: NonNullable<ReturnType<typeof keyFilterOf>>,
+    done: Done<Response>
+  ): Done<Response> => {
     let hasWritable = false
     let foreign: ForeignLock | undefined
     setKeyFilter(request, (key, lock) => {
@@ -56,7 +54,7 @@ export const endingForeignLocks = (
       else if (lock !== undefined) foreign ??= { key, lock: { ...lock, primary: Uint8Array.from(lock.primary) } }
       return isWritable
     })
-    const onReply: typeof done = (reply) => {
+    return (reply) => {
       if (hasWritable || foreign === undefined) return done(reply)
       if (waiting >= waitingMax)
         return done(command.regionError(regionError.serverIsBusy(`${waitingMax} requests wait for the end of a lock`)))
@@ -67,6 +65,5 @@ export const endingForeignLocks = (
       })
       fork(Effect.ensuring(end(foreign), answer))
     }
-    run(command, request, deadlineMs, onReply, trace, reservation)
   }
 }

@@ -12,18 +12,18 @@
  * The opposite must not happen either: a commit that has failed must stay invisible. So A's own BatchRollback succeeds
  * unless a key is already committed.
  */
-import type { WriteTrace } from "@reefkv/core"
+
 import type { ReadView } from "@reefkv/engine"
 import { regionError } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect, Exit } from "effect"
-import type { Command, CommandRequest, Outcome, Plan } from "../command/Command.ts"
+import type { ClientCall, Done } from "../command/ClientCall.ts"
+import type { CommandRequest, Outcome, Plan } from "../command/Command.ts"
 import { keyFilterOf } from "../command/keyFilter.ts"
 import type { OldLocks } from "../gc/OldLocks.ts"
 import type { RegionBounds } from "../mvcc/VersionBounds.ts"
 import { type Fork, fiberFailure } from "../region/SlicedReads.ts"
 import type { Runner } from "../runner/Runner.ts"
-import { type Doubt, doubtsOf, type FindDoubts } from "./doubts.ts"
+import type { Doubt, FindDoubts } from "./doubts.ts"
 
 /** The maximum number of requests that wait for the outcomes of transactions. Further requests get ServerIsBusy. */
 const waitingMax = 4_096
@@ -34,17 +34,14 @@ const transactionsAtOnce = 8
  */
 const decideMsMax = 1_500
 
-/** Wraps `runner.run` with this check, for the requests of clients. */
-export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Runner["run"] => {
+/** Returns the function that runs a client's request with this check. */
+export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork) => {
   let waiting = 0
 
-  const runChecked = <Request extends CommandRequest, Response>(
-    command: Command<Request, Response>,
+  return <Request extends CommandRequest, Response>(
+    { command, deadlineMs, options, request }: ClientCall<Request, Response>,
     findDoubts: FindDoubts<Request>,
-    request: Request,
-    deadlineMs: number,
-    done: (response: Response) => void,
-    trace: WriteTrace | undefined
+    done: Done<Response>
   ): void => {
     // The reply if the outcome stays unknown. It is a region error, so clients retry.
     const undecided = command.regionError(regionError.staleCommand("the transaction may have committed"))
@@ -101,15 +98,8 @@ export const keepingCommits = (runner: Runner, locks: OldLocks, fork: Fork): Run
         request,
         deadlineMs,
         onReply,
-        trace
+        { trace: options?.trace }
       )
     attempt()
-  }
-
-  return (command, request, deadlineMs, done, trace, reservation) => {
-    const findDoubts = doubtsOf(command)
-    if (findDoubts === undefined || request.context?.requestSource === RESOLVER_SOURCE) {
-      runner.run(command, request, deadlineMs, done, trace, reservation)
-    } else runChecked(command, findDoubts, request, deadlineMs, done, trace)
   }
 }

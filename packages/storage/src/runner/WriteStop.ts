@@ -6,7 +6,7 @@
  */
 import { regionError, services } from "@reefkv/wire"
 import { Latch } from "effect"
-import type { RunForCaller } from "./Runner.ts"
+import type { Done } from "../command/ClientCall.ts"
 
 /** At the level `new`, transactions that have prewritten their keys can still commit. */
 export type StoppedWrites = "none" | "new" | "all"
@@ -27,7 +27,7 @@ const writes: ReadonlySet<unknown> = new Set([
   services.Tikv.methods.UnsafeDestroyRange
 ])
 
-const refusal = regionError.serverIsBusy(
+export const writesStopped = regionError.serverIsBusy(
   "the cluster is losing its quorum, and takes no writes while its backup is completed"
 )
 
@@ -38,19 +38,14 @@ export class WriteStop {
   /** Completes when no admitted write is waiting for its answer. */
   readonly idle = this.noneRunning.await
 
-  guard(run: RunForCaller): RunForCaller {
-    return (command, request, deadlineMs, done, trace, reservation, caller) => {
-      const method: unknown = command.method
-      if (!writes.has(method)) return run(command, request, deadlineMs, done, trace, reservation, caller)
-      if (this.level === "all" || (this.level === "new" && method !== services.Tikv.methods.KvCommit)) {
-        return done(command.regionError(refusal))
-      }
-      if (this.running++ === 0) this.noneRunning.closeUnsafe()
-      const counted: typeof done = (response) => {
-        done(response)
-        if (--this.running === 0) this.noneRunning.openUnsafe()
-      }
-      run(command, request, deadlineMs, counted, trace, reservation, caller)
+  /** Returns the callback for the reply to an admitted request, or undefined if the request must get `writesStopped`. */
+  admit<Response>(method: unknown, done: Done<Response>): Done<Response> | undefined {
+    if (!writes.has(method)) return done
+    if (this.level === "all" || (this.level === "new" && method !== services.Tikv.methods.KvCommit)) return undefined
+    if (this.running++ === 0) this.noneRunning.closeUnsafe()
+    return (response) => {
+      done(response)
+      if (--this.running === 0) this.noneRunning.openUnsafe()
     }
   }
 }

@@ -3,9 +3,10 @@
  * on to the program. Source: `handle_region_error` in its request/plan.rs.
  */
 import type { errorpb } from "@reefkv/wire"
-import { type ScanSlots, scanWaitMsMax } from "../region/ScanSlots.ts"
+import type { ClientCall, Done } from "../command/ClientCall.ts"
+import type { CommandRequest } from "../command/Command.ts"
+import { type ScanCaller, type ScanSlots, scanWaitMsMax } from "../region/ScanSlots.ts"
 import { type Fork, storeStopping } from "../region/SlicedReads.ts"
-import type { RunForCaller, Runner } from "./Runner.ts"
 
 /**
  * The fraction of the time until its deadline that a scan may wait. If it could wait until the deadline, every scan on
@@ -13,31 +14,31 @@ import type { RunForCaller, Runner } from "./Runner.ts"
  */
 const waitShare = 0.5
 
-/** When each request stops waiting. A request that also waits for reply memory runs again, and keeps its first limit. */
-const waitEndsMs = new WeakMap<object, number>()
-
-export const awaitingScanSlots =
-  (run: Runner["run"], slots: ScanSlots, fork: Fork, monotonicMs: () => number): RunForCaller =>
-  (command, request, deadlineMs, done, trace, reservation, caller) => {
-    if (caller === undefined) return run(command, request, deadlineMs, done, trace, reservation)
-    const onReply: typeof done = (response) => {
-      const { regionError } = response as { readonly regionError?: errorpb.Error }
-      if (!slots.mayWait(regionError, caller)) return done(response)
-      const nowMs = monotonicMs()
-      const waitMs = Math.min(caller.waitMsMax, deadlineMs === 0 ? scanWaitMsMax : (deadlineMs - nowMs) * waitShare)
-      const endMs = waitEndsMs.get(request) ?? nowMs + waitMs
-      waitEndsMs.set(request, endMs)
-      if (nowMs >= endMs) return done(response)
-      reservation?.release()
-      const waiting = slots.wait(request, caller, endMs - nowMs, (how, leave) => {
-        if (how !== "ready") return done(how === "stopping" ? command.regionError(storeStopping()) : response)
-        const onRetried: typeof done = (retried) => {
-          leave()
-          onReply(retried)
-        }
-        run(command, request, deadlineMs, onRetried, trace, reservation)
+/** Returns the callback for the reply. It calls `runAgain` once a scan that has found no slot has one. */
+export const awaitingScanSlots = <Request extends CommandRequest, Response>(
+  { command, deadlineMs, options, request }: ClientCall<Request, Response>,
+  caller: ScanCaller,
+  done: Done<Response>,
+  runAgain: (onRetried: Done<Response>) => void,
+  { fork, monotonicMs, slots }: { readonly slots: ScanSlots; readonly fork: Fork; readonly monotonicMs: () => number }
+): Done<Response> => {
+  /** When the request stops waiting. A request that also waits for reply memory runs again, and keeps its first limit. */
+  let endMs: number | undefined
+  const onReply: Done<Response> = (response) => {
+    const { regionError } = response as { readonly regionError?: errorpb.Error }
+    if (!slots.mayWait(regionError, caller)) return done(response)
+    const nowMs = monotonicMs()
+    endMs ??= nowMs + Math.min(caller.waitMsMax, deadlineMs === 0 ? scanWaitMsMax : (deadlineMs - nowMs) * waitShare)
+    if (nowMs >= endMs) return done(response)
+    options?.reservation?.release()
+    const waiting = slots.wait(request, caller, endMs - nowMs, (how, leave) => {
+      if (how !== "ready") return done(how === "stopping" ? command.regionError(storeStopping()) : response)
+      runAgain((retried) => {
+        leave()
+        onReply(retried)
       })
-      fork(waiting)
-    }
-    run(command, request, deadlineMs, onReply, trace, reservation)
+    })
+    fork(waiting)
   }
+  return onReply
+}

@@ -6,8 +6,9 @@
  * A plan that fails to reserve memory must not write.
  */
 import { regionError } from "@reefkv/wire"
-import { noMemoryText, waitersText } from "@reefkv/wire/internal/replies"
-import type { RunForCaller } from "./Runner.ts"
+import { noMemoryText, type Reservation, waitersText } from "@reefkv/wire/internal/replies"
+import type { ClientCall, Done } from "../command/ClientCall.ts"
+import type { CommandRequest } from "../command/Command.ts"
 
 const reasons = { late: noMemoryText, full: waitersText, closed: "the call has ended" } as const
 
@@ -16,20 +17,23 @@ const reasons = { late: noMemoryText, full: waitersText, closed: "the call has e
  */
 const answerMsMax = 500
 
+/** Returns the callback for the reply. It calls `runAgain` once there is memory for a reply that lacked it. */
 export const withinReplyMemory =
-  (run: RunForCaller, monotonicMs: () => number): RunForCaller =>
-  (command, request, deadlineMs, done, trace, reservation, caller) => {
-    if (reservation === undefined) return run(command, request, deadlineMs, done, trace, undefined, caller)
-    const onReply: typeof done = (response) => {
-      if (!reservation.isShort) return done(response)
-      const lastMs = deadlineMs - Math.min(answerMsMax, (deadlineMs - monotonicMs()) / 4)
-      reservation.wait(
-        (end) => {
-          if (end === "ready") run(command, request, deadlineMs, onReply, trace, reservation, caller)
-          else done(command.regionError(regionError.serverIsBusy(reasons[end])))
-        },
-        () => deadlineMs !== 0 && monotonicMs() > lastMs
-      )
-    }
-    run(command, request, deadlineMs, onReply, trace, reservation, caller)
+  <Request extends CommandRequest, Response>(
+    { command, deadlineMs }: ClientCall<Request, Response>,
+    reservation: Reservation,
+    done: Done<Response>,
+    runAgain: () => void,
+    monotonicMs: () => number
+  ): Done<Response> =>
+  (response) => {
+    if (!reservation.isShort) return done(response)
+    const lastMs = deadlineMs - Math.min(answerMsMax, (deadlineMs - monotonicMs()) / 4)
+    reservation.wait(
+      (end) => {
+        if (end === "ready") runAgain()
+        else done(command.regionError(regionError.serverIsBusy(reasons[end])))
+      },
+      () => deadlineMs !== 0 && monotonicMs() > lastMs
+    )
   }

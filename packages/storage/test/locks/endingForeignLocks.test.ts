@@ -2,24 +2,30 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { keyFilterOf, setKeyFilter } from "../../src/command/keyFilter.ts"
+import { keyFilterOf } from "../../src/command/keyFilter.ts"
 import { endingForeignLocks } from "../../src/locks/endingForeignLocks.ts"
 import { kvResolveLock } from "../../src/txn/resolveLock.ts"
 
 const key = Uint8Array.of(1)
-const findForeignLock = (_command, request, _deadlineMs, done) => {
+const findForeignLock = (request, done) => {
   keyFilterOf(request)(key, { primary: key })
   done("success")
 }
 
 /** `ending`: the store's attempt to end the lock. */
 const open = (ending, fork) => {
-  const run = endingForeignLocks(findForeignLock, { resolveAt: () => ending }, Effect.succeed(1n), fork)
+  const onReplyTo = endingForeignLocks({ resolveAt: () => ending }, Effect.succeed(1n), fork)
   const replies = []
   const send = () => {
     const request = {}
-    setKeyFilter(request, () => false)
-    run(kvResolveLock, request, 0, (reply) => replies.push(reply))
+    findForeignLock(
+      request,
+      onReplyTo(
+        { command: kvResolveLock, request },
+        () => false,
+        (reply) => replies.push(reply)
+      )
+    )
   }
   return { replies, send }
 }

@@ -27,17 +27,14 @@ const setUp = async () => {
     Array.from({ length: ROWS }, (_, i) => [`k${100 + i}`, "v"] as const)
   )
   const answered: Array<string> = []
-  /** The scan named "late" sends the same request each time, as a retry after a wait for reply memory does. */
-  const requests = new Map<string, kvrpcpb.RawScanRequest>()
   const scan = (name: string, { caller = scanCaller(1), deadlineMs = 0, limit = 100, reservation = undefined } = {}) =>
     new Promise<kvrpcpb.RawScanResponse>((resolve) => {
-      const request = requests.get(name) ?? kvrpcpb.RawScanRequest.create({ context: w.context(), limit })
-      if (name === "late") requests.set(name, request)
+      const request = kvrpcpb.RawScanRequest.create({ context: w.context(), limit })
       const done = (response: kvrpcpb.RawScanResponse) => {
         answered.push(name)
         resolve(response)
       }
-      w.storage.run(rawScan, request, deadlineMs, done, undefined, reservation, caller)
+      w.storage.run(rawScan, request, deadlineMs, done, { reservation, caller })
     })
   /** Leaves the slot reserved for a scan whose read the router holds back. */
   const block = async () => {
@@ -92,15 +89,25 @@ test.each([
 ])("a scan leaves the queue after %s", async (_, options, waitMs) => {
   const { answered, block, pass, scan, scanPastBlocker, w } = await setUp()
   const { blocker } = await block()
-  const late = scanPastBlocker("late", options)
+  // The reply lacks memory once, so the scan runs again. It must then keep its first limit, and not wait again.
+  const account = new ReplyMemory(1 << 20, () => {}).client("late", () => {}).account({ cutOff: () => {} })
+  const reservation = account.reserve()
+  let retries = 0
+  reservation.wait = (resume) => {
+    retries++
+    reservation.isShort = false
+    resume("ready")
+    w.router.release((held) => held.splice(-1))
+    w.router.hold()
+  }
+  const late = scanPastBlocker("late", { ...options, reservation })
   await pass(waitMs - 1)
   await tick()
   expect(answered).toEqual(["first"])
+  reservation.isShort = true
   await pass(1)
   expect((await late).regionError?.serverIsBusy?.reason).toBe(BUSY)
-  scanPastBlocker("late", options)
-  await tick()
-  expect(answered).toEqual(["first", "late", "late"])
+  expect([answered, retries]).toEqual([["first", "late"], 1])
   w.router.release()
   expect((await blocker).kvs).toHaveLength(ROWS)
   expect((await scan("next")).kvs).toHaveLength(ROWS)

@@ -233,13 +233,8 @@ export class CommitBarrier implements FeedRules {
       })
     })
     return {
-      run: (command, request, deadlineMs, done, trace, reservation) =>
-        this.read(
-          command,
-          request,
-          (onReply) => storage.run(command, request, deadlineMs, onReply, trace, reservation),
-          done
-        ),
+      run: (command, request, deadlineMs, done, options) =>
+        this.read(command, request, (onReply) => storage.run(command, request, deadlineMs, onReply, options), done),
       runBatched: (member, deadlineMs, done, _instead, reservation) => {
         members.get(member.case)?.(member, deadlineMs, done, reservation)
         return members.has(member.case)

@@ -45,14 +45,9 @@ const unaryByPath = new Map(
     return [
       path,
       (storage, bytes, reservation, done) =>
-        storage.run(
-          command,
-          decode(request, bytes),
-          noDeadline,
-          (answer) => done(encode(response, answer)),
-          undefined,
+        storage.run(command, decode(request, bytes), noDeadline, (answer) => done(encode(response, answer)), {
           reservation
-        )
+        })
     ]
   })
 )

@@ -66,7 +66,7 @@ const unaryCommand = <Request extends CommandRequest, Response>(
       command.onSent?.(response)
     }
     const caller = scanCaller(1)
-    storage.run(command, request, deadlineMs, answer, trace?.write, reservation, caller)
+    storage.run(command, request, deadlineMs, answer, { trace: trace?.write, reservation, caller })
     const cancelled = () => cancelScanWaits(caller)
     // Without `stopping`, a stopping server ends the call with UNAVAILABLE.
     return command.isEndedByStop ? { cancelled } : { ...untilAnswered, cancelled }
