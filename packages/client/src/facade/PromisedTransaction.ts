@@ -1,8 +1,6 @@
 /** One attempt of a transaction, with promises instead of Effects. */
 import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import type { Bytes, FoundNow, Isolation, Presumption, TxnScanOptions } from "@reefkv/network-client/internal/types"
-import type { AwaitedCalls } from "./AwaitedCalls.ts"
-import type { CommitLimit, Scan } from "./ByteStore.ts"
+import type { FoundNow, Isolation, Presumption } from "@reefkv/network-client/internal/types"
 import { hold, run } from "./idle.ts"
 import type { FrozenView, StoreTransaction } from "./Store.ts"
 import { getIn, getStringIn, scanIn, snapshotOf } from "./snapshotOf.ts"
@@ -29,17 +27,17 @@ export class PromisedTransaction implements StoreTransaction {
       return known === undefined ? run(this.txn.timestamp) : hold(Promise.resolve(known))
     }
   }
-  getString(key: Bytes): Promise<string | undefined> {
-    return getStringIn(this.txn, key)
+  get getString(): StoreTransaction["getString"] {
+    return (key) => getStringIn(this.txn, key)
   }
-  getMany(keys: Iterable<Bytes>): Promise<Array<Uint8Array | undefined>> {
-    return run(this.txn.batchGet(keys))
+  get getMany(): StoreTransaction["getMany"] {
+    return (keys) => run(this.txn.batchGet(keys))
   }
-  scan(options?: TxnScanOptions, awaited?: AwaitedCalls): Scan {
-    return scanIn(this.txn, options, awaited)
+  get scan(): StoreTransaction["scan"] {
+    return (options, awaited) => scanIn(this.txn, options, awaited)
   }
-  lock(keys: Iterable<Bytes>): Promise<void> {
-    return run(this.txn.lock(keys))
+  get lock(): StoreTransaction["lock"] {
+    return (keys) => run(this.txn.lock(keys))
   }
 
   frozenView(): ReturnType<StoreTransaction["frozenView"]> {
@@ -79,26 +77,26 @@ export class PromisedTransaction implements StoreTransaction {
   get writtenKeyCount(): number {
     return this.txn.writtenKeyCount
   }
-  getNow(key: Bytes): FoundNow | undefined {
-    return this.txn.getNow(key)
+  get getNow(): StoreTransaction["getNow"] {
+    return this.txn.getNow
   }
   viewNow(key: Uint8Array): FoundNow | undefined {
     return this.txn.viewNow(key)
   }
-  put(key: Bytes, value: Bytes): void {
-    this.txn.put(key, value)
+  get put(): StoreTransaction["put"] {
+    return this.txn.put
   }
-  insert(key: Bytes, value: Bytes): void {
-    this.txn.insert(key, value)
+  get insert(): StoreTransaction["insert"] {
+    return this.txn.insert
   }
-  delete(key: Bytes): void {
-    this.txn.delete(key)
+  get delete(): StoreTransaction["delete"] {
+    return this.txn.delete
   }
-  allowTimeFor(keys: number, bytes: number): void {
-    this.txn.allowTimeFor(keys, bytes)
+  get allowTimeFor(): StoreTransaction["allowTimeFor"] {
+    return this.txn.allowTimeFor
   }
-  limitCommit(limit: CommitLimit): void {
-    this.txn.limitCommit(limit)
+  get limitCommit(): StoreTransaction["limitCommit"] {
+    return this.txn.limitCommit
   }
   relyOnPresence(key: Uint8Array): void {
     this.txn.relyOnPresence(key)

@@ -19,7 +19,7 @@ export interface Store extends ByteStore {
   watch(options?: WatchOptions & SignalOptions): StoreWatch
 }
 
-/** Only `get`, `getForUpdate` and `timestamp` can be passed on as functions. The other methods need their `this`. */
+/** The methods of `KvTransaction` can be passed on as functions. The others need their `this`. */
 export interface StoreTransaction extends KvTransaction, TransactionOperations {
   /** The transaction itself. A view of it and a buffer in front of it have this property too. */
   readonly inner: StoreTransaction

@@ -141,7 +141,7 @@ test("the jobs and the calls of a healthy queue do not wait for its repair", asy
     }
     return options?.timestamp === undefined
       ? real
-      : Object.assign(Object.create(real), { hold: undefined, scan: () => ({ pages }) })
+      : Object.assign(Object.create(real), { hold: undefined, direct: undefined, scan: () => ({ pages }) })
   }
   const jobs = world().process({}, { snapshot }).in(work)
   const got = []

@@ -37,7 +37,7 @@ const byIndexOnly = () =>
           expect(range.start).not.toEqual(rowsOf("orders"))
           return snapshot.scan(range)
         }
-        return Object.create(snapshot, { scan: { value: scan } })
+        return Object.create(snapshot, { scan: { value: scan }, direct: { value: undefined } })
       }
     }
   )

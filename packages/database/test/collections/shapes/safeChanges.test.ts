@@ -31,7 +31,7 @@ const program = () =>
           if (Buffer.compare(range.start, rowsOf("users")) === 0) scans++
           return snapshot.scan(range)
         }
-        return Object.create(snapshot, { scan: { value: scan } })
+        return Object.create(snapshot, { scan: { value: scan }, direct: { value: undefined } })
       }
     }
   )
