@@ -14,6 +14,8 @@ export type Body<A> = (txn: StoreTransaction, shape: Shape, store?: RowStore) =>
 export type Mode = "put" | "replace" | "insert"
 
 export interface RowWriter {
+  /** The last serial id that this table has generated. */
+  lastId?: number
   readonly access: ReadAccess
   readonly definition: AnyCollection
   /** The byte prefix of the collection's row keys. */

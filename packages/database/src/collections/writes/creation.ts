@@ -50,15 +50,12 @@ export const checkIdKept = ({ field, writer }: Creation, output: unknown, genera
 
 export const allKeys: Range = tuplesWith(new Uint8Array())
 
-/** The last serial id that each table of a database has generated. */
-export const lastIds = new WeakMap<RowWriter, number>()
-
 /**
  * Returns the write queue claim for new serial ids. All new ids will lie in this range, so the call is ordered with
  * other writes of any key that it may generate.
  */
 export const claimOfNewIds = (writer: RowWriter): NewRows => ({
-  start: packKey([(lastIds.get(writer) ?? 0) + 1]),
+  start: packKey([(writer.lastId ?? 0) + 1]),
   end: allKeys.end,
   created: []
 })
