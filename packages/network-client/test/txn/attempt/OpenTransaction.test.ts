@@ -112,7 +112,7 @@ describe("an attempt", () => {
   test("refuses every call after its end", async () => {
     const t = scripted()
     let ended: OpenTransaction
-    let frozen
+    let frozen: ReturnType<OpenTransaction["frozen"]>
     await inside(t, (txn) => {
       ended = txn
       frozen = txn.frozen()
