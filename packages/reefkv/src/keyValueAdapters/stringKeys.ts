@@ -8,7 +8,7 @@ import { encodeValue, packKey } from "@reefkv/format"
 const deletedAtOnce = 256
 
 /**
- * Calls `remove` for each of the `rows`, whose keys start with `prefix`. With many rows this takes several
+ * Calls `remove` for each page of the `rows`, whose keys start with `prefix`. With many rows this takes several
  * transactions, and is not atomic. The rows are read after the collection's earlier writes below the prefix have ended,
  * and before later ones begin.
  */
@@ -17,17 +17,12 @@ export const deleteBelow = (
   collection: string,
   prefix: string,
   rows: AsyncIterable<readonly [readonly [string], unknown]>,
-  remove: (tx: DatabaseTransaction, key: string) => Promise<unknown>
+  remove: (tx: DatabaseTransaction, keys: ReadonlyArray<string>) => Promise<unknown>
 ): Promise<void> =>
   compoundWriteOf(db)(collection, textsWith(packKey([prefix])), async (transaction) => {
     let count = 0
     const deletePage = async (keys: ReadonlyArray<string>) => {
-      await transaction(
-        async (tx) => {
-          for (const key of keys) await remove(tx, key)
-        },
-        { isolation: "snapshot" }
-      )
+      await transaction((tx) => remove(tx, keys), { isolation: "snapshot" })
       count += keys.length
     }
     let page: Array<string> = []

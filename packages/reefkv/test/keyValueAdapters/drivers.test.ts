@@ -1,10 +1,11 @@
 /** The drivers for keyv and unstorage, through these libraries. `runtimes/keyv.vitest.mjs` runs the test suite of keyv. */
-import { describe, expect, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Keyv } from "keyv"
 import { createStorage } from "unstorage"
+import { SnapshotReads } from "../../../network-client/src/txn/reads/SnapshotReads.ts"
 import { collection, open, unchecked } from "../../src/index.ts"
 import { type KeyvStore, keyvStore } from "../../src/keyv.ts"
 import driver from "../../src/unstorage.ts"
@@ -237,4 +238,18 @@ test("the drivers return text and bytes as they were", async () => {
   expect(await storage.getItem<string>("text")).toBe(text)
   expect(String(await storage.getItemRaw("bytes"))).toBe(text)
   expect(await keyvStore(db).get<string>("text")).toBe(text)
+})
+
+test("clear reads its entries with a few requests, and not one by one", async () => {
+  await using db = await open()
+  const keys = Array.from({ length: 200 }, (_, i) => `user:${i}`)
+  const cache = new Keyv({ store: keyvStore(db), namespace: "app" })
+  const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
+  await cache.setMany(keys.map((key) => ({ key, value: 1 })))
+  await storage.setItems(keys.map((key) => ({ key, value: 1 })))
+  // An embedded store answers each read of a single key through this method.
+  using gets = spyOn(SnapshotReads.prototype, "viewNow")
+  await Promise.all([cache.clear(), storage.clear()])
+  expect(gets.mock.calls.length).toBeLessThan(20)
+  expect([await Array.fromAsync(cache.iterator()), await storage.getKeys()]).toEqual([[], []])
 })
