@@ -5,8 +5,8 @@
 import type { Row } from "@reefkv/format"
 import { CollectionError } from "../../errors/errors.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
-import { read, smallReadMax } from "../../store/read.ts"
-import { rowIn } from "../../store/storedRows.ts"
+import { smallReadMax } from "../../store/read.ts"
+import { readRows } from "../../store/storedRows.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
@@ -98,10 +98,10 @@ export class SortBuffer {
   private async withValues(page: ReadonlyArray<Buffered>): Promise<ReadonlyArray<Listed>> {
     const { view } = this.reader
     const uncopied = page.filter(({ row }) => row === undefined).map(({ key }) => key)
-    const values = (await read(view, uncopied)).values()
+    const stored = (await readRows(view, uncopied)).values()
     const found: Array<Listed> = []
     for (const { key, row: copy } of page) {
-      const row = copy ?? (await rowIn(key, values.next().value, view))
+      const row = copy ?? stored.next().value
       if (row !== undefined) found.push([key, row])
     }
     return found

@@ -7,7 +7,7 @@ import { hasElements, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
 import { errorIn } from "../../errors/errors.ts"
 import { type Bound, checkBoundType } from "../lists/checkBounds.ts"
 import { unlimited } from "../lists/selectRows.ts"
-import type { Finder, Listed, Pages, WriteQuery } from "../queries/Query.ts"
+import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
 import { comparePositions } from "../reports/FirstRows.ts"
 import { keptMax } from "../reports/order.ts"
@@ -21,8 +21,6 @@ import { rangeOfSource } from "./SourceReader.ts"
 const roundGrowth = 8
 /** The value that sorts first, apart from null. */
 const lowestValue = new Uint8Array()
-
-const unknown = async (): Promise<undefined> => undefined
 
 /**
  * Yields all rows that meet the conditions, in rounds that each continue after the last row. A write can need more rows
@@ -67,7 +65,7 @@ const finderOf = (query: FindQuery, view: KvSnapshot): Finder => {
     idle.push(test)
     return matches
   }
-  return { rows: () => inRounds(query, view), keys: unknown, count: unknown, skip: unknown, has }
+  return { ...byRowsOnly, rows: () => inRounds(query, view), has }
 }
 
 const endsOf = (query: FindQuery, view: KvSnapshot, { field, ignoreCase }: Condition): Bound["ends"] =>

@@ -6,7 +6,7 @@
  * The cursors of release 0.4 have no mark. The bits of the mark are written as `.` and `~`, which a base64 decoder
  * skips and which need no escaping in a URL. Release 0.4 can therefore read the current cursors too.
  */
-import { keyBytesMax, type Range, restOf } from "@reefkv/format"
+import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
 import { errorIn } from "../../errors/errors.ts"
 
 export interface Scope {
@@ -85,3 +85,11 @@ export const within = (a: Range, b: Range): Range => {
  */
 export const rangeAfter = (range: Range, last: Uint8Array, reverse: boolean): Range =>
   within(range, restOf(range, last, reverse))
+
+/** Returns the part of the range after a cursor. `head` precedes the cursor's sort key in the stored keys. */
+export const rangeAfterCursor = (
+  range: Range,
+  head: Uint8Array,
+  after: Uint8Array | undefined,
+  reverse: boolean
+): Range => (after === undefined ? range : rangeAfter(range, join(head, after), reverse))

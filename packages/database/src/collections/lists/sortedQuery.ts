@@ -6,8 +6,8 @@
 import type { KvSnapshot } from "@reefkv/client/facade"
 import { errorIn } from "../../errors/errors.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
-import { read, smallReadMax } from "../../store/read.ts"
-import { rowIn } from "../../store/storedRows.ts"
+import { smallReadMax } from "../../store/read.ts"
+import { readRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
@@ -119,7 +119,7 @@ export const sortedFinder = (
   }
 
   const tooLarge = (what: string): Error => {
-    const problem = `sort keeps at most ${what}, with the rows that offset skips. Set a limit and use the cursor, or use listBy`
+    const problem = `sort keeps at most ${what}, with the rows that offset skips. Set a limit and use the cursor, or use find with an index in this order`
     return errorIn(definition.name, problem, "invalid-argument", "too-large")
   }
 
@@ -146,13 +146,8 @@ export const sortedFinder = (
     rows: async function* (limit) {
       for await (const page of pagesOfFirst(limit)) {
         const keys = page.map(({ key }) => key)
-        const values = await read(view, keys)
-        const found: Array<Listed> = []
-        for (const [i, { key, parts }] of page.entries()) {
-          const row = await rowIn(key, values[i], view)
-          if (row !== undefined) found.push([key, row, undefined, parts])
-        }
-        yield found
+        const rows = await readRows(view, keys)
+        yield page.flatMap(({ key, parts }, i): Array<Listed> => (rows[i] ? [[key, rows[i], undefined, parts]] : []))
       }
     },
     keys: async (limit) =>

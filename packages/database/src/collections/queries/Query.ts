@@ -49,6 +49,11 @@ export interface RowFinder {
   skip(count: number): Promise<{ readonly skipped: number; readonly rest: RowFinder } | undefined>
 }
 
+const unknown = async (): Promise<undefined> => undefined
+
+/** The other methods of a finder that can answer only by reading its rows. */
+export const byRowsOnly: Pick<RowFinder, "count" | "keys" | "skip"> = { keys: unknown, count: unknown, skip: unknown }
+
 /** The finder of a list that supports `update`, `patch` and `delete`. */
 export interface Finder extends RowFinder {
   /** Whether a row with this value belongs to the query. */

@@ -8,21 +8,21 @@ import { mapKey } from "@reefkv/wire"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { PageSize } from "../../store/PageSize.ts"
-import { read, smallReadMax, storable } from "../../store/read.ts"
-import { rowIn, scanRows } from "../../store/storedRows.ts"
+import { smallReadMax, storable } from "../../store/read.ts"
+import { readRows, scanRows } from "../../store/storedRows.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields } from "../definitions/indexEntries.ts"
 import type { Scope } from "../keys/cursors.ts"
-import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
+import { rangeAfterCursor, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { checkIterable, isKeyOf } from "../keys/rowKeys.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
 import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
 import { directFor, expiredKeys } from "./countKeys.ts"
 import { MergedEntries, type ReadMore, requestsMax } from "./MergedEntries.ts"
-import type { Finder, Keyed, Listed, Query } from "./Query.ts"
+import { byRowsOnly, type Finder, type Keyed, type Listed, type Query } from "./Query.ts"
 import type { Search } from "./Search.ts"
 import { gapRowsFor } from "./searchGaps.ts"
 import { hitsInIndex, inIndex, storedIndexOf } from "./searchIndex.ts"
@@ -90,7 +90,7 @@ export const queryByAny = (
       const gaps = index && (await gapRowsFor(shapes, view, searches, index))
       if (index === undefined || gaps === undefined) {
         onSearchWithoutIndex()
-        const range = after === undefined ? rowRange : rangeAfter(rowRange, join(rows, after), reverse)
+        const range = rangeAfterCursor(rowRange, rows, after, reverse)
         return finderInRows(() => scanRows(view, range, undefined, reverse), has)
       }
       await shapes.checkVersion(definition, index, view)
@@ -103,8 +103,6 @@ export const queryByAny = (
   }
 }
 
-const unknown = async (): Promise<undefined> => undefined
-
 /** Returns a finder that scans and tests all rows. Used as long as the index is not ready. */
 const finderInRows = (all: () => AsyncIterable<ReadonlyArray<Listed>>, has: Finder["has"]): Finder => ({
   rows: async function* () {
@@ -116,9 +114,7 @@ const finderInRows = (all: () => AsyncIterable<ReadonlyArray<Listed>>, has: Find
       yield found
     }
   },
-  keys: unknown,
-  count: unknown,
-  skip: unknown,
+  ...byRowsOnly,
   has
 })
 
@@ -149,7 +145,7 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
   const entriesLeft = ({ all, isOneValue }: Search) => {
     if (index.isUnique && isOneValue) return all
     const range = keyPrefix === undefined ? all : tuplesWith(join(all.start, keyPrefix))
-    return after === undefined ? range : rangeAfter(range, join(all.start, after), reverse)
+    return rangeAfterCursor(range, all.start, after, reverse)
   }
 
   const merged = (limit: number, expired: ReadonlyArray<Uint8Array> = []): MergedEntries => {
@@ -214,11 +210,9 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
           // rows will probably follow.
           const next = left.splice(0, Math.min(size.rows, wanted + passed))
           const stored = next.map((packed) => join(rows, packed))
-          const values = await read(view, stored)
-          size.cut(values, (bytes) => bytes?.length ?? 0)
           const found: Array<Listed> = []
-          for (const [i, key] of stored.entries()) {
-            const row = await rowIn(key, values[i], view)
+          for (const [i, row] of (await readRows(view, stored, size)).entries()) {
+            const key = stored[i]!
             const isSure = isExact || (!hasPaths && !gaps.has(mapKey(next[i]!)))
             if (row !== undefined && (isSure || (await has([key, row])))) found.push([key, row])
             else passed += 1

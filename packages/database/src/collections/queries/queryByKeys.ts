@@ -5,7 +5,7 @@ import { scanRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"
-import { rangeAfter, sortKeyOfCursor } from "../keys/cursors.ts"
+import { rangeAfterCursor, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { isKeyOf, type KeyBounds, keyRangesOf } from "../keys/rowKeys.ts"
 import { countKeys } from "./countKeys.ts"
@@ -40,7 +40,6 @@ export const queryByKeys = (
     after: sortKeyOfCursor(collection, scope, cursor, fits),
     rowRange: all,
     searches: [],
-    open: (view, after) =>
-      finderOfKeys(view, collection, after === undefined ? all : rangeAfter(all, join(rows, after), reverse), reverse)
+    open: (view, after) => finderOfKeys(view, collection, rangeAfterCursor(all, rows, after, reverse), reverse)
   }
 }

@@ -69,6 +69,18 @@ describe.each([[[]], [["rank"]], [["state"]], [[["state", "rank"]]]])("with the 
   })
 })
 
+test("a delete respects references", async () => {
+  const users = collection("users", { key: [Number], value: unchecked(), index: ["plan"] })
+  const references = [{ on: "userId", to: users }]
+  const posts = collection("posts", { key: [Number], value: unchecked(), index: ["userId"], references })
+  await db.in(users).put(1, { plan: "free" })
+  await db.in(posts).put(1, { userId: 1 })
+  const free = db.in(users).find({ plan: "free" })
+  await expect(free.delete()).rejects.toThrow("posts[1] refers to it")
+  expect(await db.in(posts).find({ userId: 1 }).delete()).toBe(1)
+  expect(await free.delete()).toBe(1)
+})
+
 test("a snapshot's find has no writes", async () => {
   const tasks = collection("tasks", { key: [Number], value: unchecked() })
   expect((await db.snapshot()).in(tasks).find({}).delete).toBeUndefined()
