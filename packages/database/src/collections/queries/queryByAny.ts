@@ -3,7 +3,7 @@
  * entries of all values. Its sort keys are the row keys.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { indexOf, join, plainNameOf, restOf, rowsOf, sortKeysOf, tuplesWith } from "@reefkv/format/internal"
+import { indexOf, join, plainNameOf, restOf, sharedRowsOf, sortKeysOf, tuplesWith } from "@reefkv/format/internal"
 import { mapKey } from "@reefkv/wire"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
 import { errorIn } from "../../errors/errors.ts"
@@ -71,7 +71,7 @@ export const queryByAny = (
   const starts = searches.map(({ all }) => all.start)
   const wanted = new Set(starts.map(mapKey))
   const scope: Scope = { kind: "any", starts, reverse }
-  const rows = rowsOf(collection)
+  const rows = sharedRowsOf(collection)
   const rowRange = tuplesWith(rows)
   return {
     scope,
@@ -134,7 +134,7 @@ interface Opened {
 
 const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder => {
   const { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches, view } = opened
-  const rows = rowsOf(collection)
+  const rows = sharedRowsOf(collection)
   const direction = reverse ? -1 : 1
   const isLeft = ({ packed }: { readonly packed: Uint8Array }) =>
     after === undefined || direction * Buffer.compare(packed, after) > 0

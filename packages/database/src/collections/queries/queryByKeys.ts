@@ -1,6 +1,6 @@
 /** The query of `list`. */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import { join, type KeyPart, type Range, rowsOf } from "@reefkv/format"
+import { join, type KeyPart, type Range, sharedRowsOf } from "@reefkv/format/internal"
 import { scanRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -31,7 +31,7 @@ export const queryByKeys = (
 ): Query => {
   const { name: collection } = definition
   const { reverse = false } = options
-  const rows = rowsOf(collection)
+  const rows = sharedRowsOf(collection)
   const { all, prefixed } = keyRangesOf(definition, options)
   const scope: Scope = { kind: "keys", starts: [prefixed.start], reverse }
   const fits = (packed: Uint8Array) => isKeyOf(definition, packed) && isIn(prefixed, join(rows, packed))
