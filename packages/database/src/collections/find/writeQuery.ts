@@ -13,7 +13,7 @@ import { comparePositions } from "../reports/FirstRows.ts"
 import { keptMax } from "../reports/order.ts"
 import { termsOf } from "../reports/terms.ts"
 import { type Condition, rowTestOf } from "./conditions.ts"
-import type { FindQuery } from "./findList.ts"
+import type { FindQuery } from "./FindQuery.ts"
 import { fewRows } from "./plan.ts"
 import { rangeOfSource } from "./SourceReader.ts"
 
