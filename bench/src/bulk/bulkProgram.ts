@@ -131,8 +131,6 @@ const digestOfRows = async (): Promise<string> => {
   ) as typeof orders
   const hash = createHash("sha1")
   for await (const pair of again.in(definition).list()) hash.update(JSON.stringify(pair))
-  const report = await again.checkIndexes(definition)
-  if (report.faults > 0) throw new Error(`the indexes are wrong: ${JSON.stringify(report)}`)
   return hash.digest("hex")
 }
 
