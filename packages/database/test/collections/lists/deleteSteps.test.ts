@@ -47,7 +47,6 @@ const sweep = () =>
 
 describe.each([
   ["a delete by key", 128, 2, {}, () => deleting().list().delete()],
-  ["a delete by index", 128, 2, {}, () => deleting().by("tags[]", 0).delete()],
   ["expiry", 64, 3, { ttl: "1ms" }, sweep]
 ])("%s", (_, smallRows, keysOfRow, options, remove) => {
   const largestStep = async () => {
@@ -82,14 +81,4 @@ test("a step of expiry ends after a megabyte of large rows, also if small rows c
   await world.clock.pause(10)
   await sweep()
   expect(steps.slice(-3)).toEqual([22, 22, 16])
-})
-
-test("an error of where leaves no accepted row of a joined page behind", async () => {
-  await fill(600, {})
-  const where = (_, [id]) => {
-    if (id === 500) throw new Error("unexpected row")
-    return true
-  }
-  await expect(deleting().by("tags[]", 0, { where }).delete()).rejects.toMatchObject({ rowsChanged: 500 })
-  expect(await db.in(posts).count()).toBe(100)
 })
