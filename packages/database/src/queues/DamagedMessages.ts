@@ -4,28 +4,17 @@
  * and its commit record fail their checksum, the message cannot even be deleted, and stays in the queue.
  */
 import type { KvSnapshot } from "@reefkv/client/facade"
-import {
-  join,
-  type Message,
-  messageId,
-  packKey,
-  type QueueKey,
-  queueKeys,
-  rowsOf,
-  serialOf,
-  tuplesWith,
-  unpackKey
-} from "@reefkv/format/internal"
+import { type Message, messageId, queueKeys, serialOf, tuplesWith } from "@reefkv/format/internal"
 import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { errorIn, KvError } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { errorText } from "./failureDetails.ts"
-import { isMessage } from "./isMessage.ts"
 import { type QueueHost, reportFailure } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"
 import { type Messages, messageLimits } from "./queue.ts"
+import { isMessage, keyOf, positionOf } from "./storedForm.ts"
 
 export const damagedText = "the stored message is damaged"
 
@@ -74,7 +63,7 @@ export class DamagedMessages {
   private async *candidates(stopped: AbortSignal): AsyncGenerator<Uint8Array> {
     const snapshot = this.host.store.snapshot()
     const size = new PageSize(pageRows)
-    const range = tuplesWith(join(rowsOf(this.messages.name), packKey(["waiting"])))
+    const range = tuplesWith(positionOf(this.messages, ["waiting"]))
     for await (const page of snapshot.scan({ ...range, keysOnly: true }).pages()) {
       for (const rest = page.map(([key]) => key); rest.length > 0;) {
         if (stopped.aborted) return
@@ -88,7 +77,7 @@ export class DamagedMessages {
 
   private async remove(storedKey: Uint8Array): Promise<boolean> {
     const { host, messages } = this
-    const key = unpackKey(storedKey, messages.keyTypes, rowsOf(messages.name).length) as QueueKey
+    const key = keyOf(messages, storedKey)
     const error = errorIn(messages.name, damagedText, "refused")
     const id = await host.store.transaction(async (txn) => {
       const [bytes] = await valuesAt(txn, [storedKey])

@@ -5,8 +5,6 @@
  */
 import type { KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
 import {
-  decodeRow,
-  decodeValue,
   encodeExactly,
   encodeValue,
   join,
@@ -28,6 +26,7 @@ import { longestLeaseMs } from "./counts.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { Stored } from "./QueueRows.ts"
 import type { Messages } from "./queue.ts"
+import { valueIn } from "./storedForm.ts"
 
 export interface Found {
   readonly stored: Stored
@@ -87,7 +86,7 @@ export class DueRows {
 
   slots(group: string): Promise<Array<readonly [number, Slot]>> {
     const [from, to] = [queueKeys.slot(group, 0), queueKeys.slot(group, slotsMax)]
-    return this.scan(from, to, slotsMax, (key, bytes) => [key[1], valueIn(bytes) as Slot] as const)
+    return this.scan(from, to, slotsMax, (key, bytes) => [key[1], valueIn<Slot>(bytes)] as const)
   }
 
   /**
@@ -107,7 +106,7 @@ export class DueRows {
   }
 
   promotions(from: QueueKey, toMs: number, limit: number): Promise<Array<readonly [QueueKey, Promotion]>> {
-    return this.scan(from, promotionAt(toMs), limit, (key, bytes) => [key, valueIn(bytes) as Promotion] as const)
+    return this.scan(from, promotionAt(toMs), limit, (key, bytes) => [key, valueIn<Promotion>(bytes)] as const)
   }
 
   /** Makes the transaction commit only while the queue is not paused. The caller must have found no pause row. */
@@ -156,15 +155,13 @@ export class DueRows {
   }
 }
 
-const valueIn = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
-
 const keyInLocator = (key: QueueKey, bytes: Uint8Array): QueueKey =>
-  queueKeys.waiting((valueIn(bytes) as Locator).dueMs, serialOf(key))
+  queueKeys.waiting(valueIn<Locator>(bytes).dueMs, serialOf(key))
 
 const allFoundIn = (keys: ReadonlyArray<QueueKey>, values: ReadonlyArray<Uint8Array | undefined>) =>
   keys.map((key, i) => values[i] && foundIn(key, values[i]))
 
 const foundIn = (key: QueueKey, bytes: Uint8Array): Found => ({
-  stored: [key, valueIn(bytes) as Message],
+  stored: [key, valueIn<Message>(bytes)],
   bytes: bytes.length
 })

@@ -24,7 +24,7 @@ import { TableReads } from "../collections/tables/TableReads.ts"
 import { errorIn } from "../errors/errors.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
-import { after } from "./deadLetters.ts"
+import { keyAfter, keyAt } from "./keyOrder.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { isRenumbered, QueueRows, type Stored, serialIn } from "./QueueRows.ts"
 import { checkName, listedValue, type Messages, messagesOf, type Queue } from "./queue.ts"
@@ -89,12 +89,10 @@ export interface Backlog<Value> {
 const messagesAtOnce = 256
 
 /** Returns the key range of the messages in a state. Running and delayed messages are in the same range. */
-const rangeOf = (state: MessageState, nowMs: number): { from: QueueKey; to: QueueKey } => {
-  const keyAt = (ms: number): QueueKey => queueKeys.waiting(ms, [0n, 0])
-  return state === "waiting"
+const rangeOf = (state: MessageState, nowMs: number): { from: QueueKey; to: QueueKey } =>
+  state === "waiting"
     ? { from: keyAt(0), to: keyAt(nowMs + 1) }
     : { from: keyAt(nowMs), to: keyAt(Number.POSITIVE_INFINITY) }
-}
 
 export const makeBacklog = <Input, Output>(
   host: QueueHost,
@@ -259,7 +257,7 @@ async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state:
     const last = page.at(-1)
     if (last === undefined) return
     yield page.map(([key, message]) => [key, stateOf(key, message, nowMs)])
-    range.from = after(last[0])
+    range.from = keyAfter(last[0])
   }
 }
 

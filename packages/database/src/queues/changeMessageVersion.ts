@@ -1,5 +1,5 @@
 /** Implements `db.upgrade` and `db.downgrade` for a queue. messageForm.ts says how senders use the version. */
-import { decodeRow, decodeValue, type Row, rowsOf, tuplesWith } from "@reefkv/format"
+import { decodeValue, type Row, rowsOf, tuplesWith } from "@reefkv/format"
 import { writeRow } from "../collections/rows/writeRow.ts"
 import { forEachRow, type Visit } from "../collections/schemaChanges/forEachRow.ts"
 import { onRowRewritten } from "../collections/schemaChanges/RewrittenRows.ts"
@@ -10,6 +10,7 @@ import { upgraded } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"
 import { formOf, type MessageForm } from "./messageForm.ts"
 import { messagesOf, type Queue } from "./queue.ts"
+import { valueIn } from "./storedForm.ts"
 
 /** A pass misses the messages that consumers move to a key behind its position, so a downgrade can need several. */
 const passesMax = 8
@@ -55,7 +56,7 @@ export const downgradeQueue = async (
     let left = 0
     for await (const [, bytes] of store.snapshot().scan(tuplesWith(rowsOf(collection)))) {
       signal.throwIfAborted()
-      if (((decodeValue(decodeRow(bytes).encoded) as MessageForm).version ?? 0) > target) left += 1
+      if ((valueIn<MessageForm>(bytes).version ?? 0) > target) left += 1
     }
     if (left === 0) return
     if (passes < passesMax) continue

@@ -12,17 +12,13 @@ import type { StoreTransaction } from "@reefkv/client/facade"
 import { checkOptions } from "@reefkv/client/internal"
 import {
   allSchedules,
-  decodeRow,
-  decodeValue,
   encodeValue,
   type IdClaim,
   isInLane,
-  join,
   laneOf,
   lanesEnd,
   type Message,
   messageId,
-  packKey,
   priorityMax,
   priorityStep,
   type QueueKey,
@@ -33,8 +29,7 @@ import {
   type Slot,
   serialOf,
   shown,
-  tuplesWith,
-  unpackKey
+  tuplesWith
 } from "@reefkv/format/internal"
 import { afterPart } from "../calls/rowsChanged.ts"
 import { errorIn } from "../errors/errors.ts"
@@ -43,6 +38,7 @@ import type { DeleteGroupOptions } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import { checkName, innerTransaction, type Messages } from "./queue.ts"
+import { isMessage, keyOf, positionOf, valueIn } from "./storedForm.ts"
 
 /** The most rows that one transaction deletes. */
 const rowsAtOnce = 128
@@ -62,18 +58,9 @@ interface Found {
 
 const isMessageKey = ([kind]: QueueKey): boolean => kind === "waiting" || kind === "dead"
 
-const decoded = (bytes: Uint8Array): unknown => decodeValue(decodeRow(bytes).encoded)
-
 /** Returns a damaged message in the form that `DamagedMessages` would give it. */
-const messageIn = (bytes: Uint8Array): Message => {
-  const damaged: Message = { value: bytes, attempts: 0, isDamaged: true, hasPlace: true }
-  try {
-    const message = decoded(bytes) as Message
-    return typeof message.attempts === "number" ? message : damaged
-  } catch {
-    return damaged
-  }
-}
+const messageIn = (bytes: Uint8Array): Message =>
+  isMessage(bytes) ? valueIn(bytes) : { value: bytes, attempts: 0, isDamaged: true, hasPlace: true }
 
 /** True if the remains of a message have this group. The message's value comes first, and can have a `group` too. */
 const namesGroup = (remains: Buffer, group: string): boolean => {
@@ -112,7 +99,7 @@ class GroupDeletion {
     let hasFound = false
     let isHashInUse = false
     for await (const [position, bytes] of scan) {
-      const key = this.keyAt(position)
+      const key = keyOf(this.messages, position)
       const kind = this.kindOf(key, bytes, queueMsOf(began))
       if (key[0] === "waiting") isHashInUse ||= laneOf(messageIn(bytes)) % priorityStep === this.hash
       if (kind === "hashed" && hashed.length < rowsAtOnce * rowsAtOnce) hashed.push({ position })
@@ -132,25 +119,20 @@ class GroupDeletion {
     return true
   }
 
-  private keyAt(position: Uint8Array): QueueKey {
-    const { keyTypes, name } = this.messages
-    return unpackKey(position, keyTypes, rowsOf(name).length) as QueueKey
-  }
-
-  /** Returns undefined for a row that must stay. The casts are safe, because a key determines the type of its value. */
+  /** Returns undefined for a row that must stay. */
   private kindOf(key: QueueKey, bytes: Uint8Array, nowMs: number): Kind | undefined {
     const [kind, timeMs] = key
     if (isMessageKey(key)) return this.hasMessage(key, messageIn(bytes)) ? "message" : undefined
     if (kind.startsWith(allSchedules.from[0])) {
-      return (decoded(bytes) as Schedule).group === this.group ? "schedule" : undefined
+      return valueIn<Schedule>(bytes).group === this.group ? "schedule" : undefined
     }
     if (kind === idKind) return this.hasLane(timeMs) ? "hashed" : undefined
-    if (kind === "place") return this.hasLane(decoded(bytes)) ? "hashed" : undefined
-    if (kind === "kept") return this.hasId(decoded(bytes) as string) ? "named" : undefined
-    if (kind === queueKeys.slot(this.group, 0)[0]) return (decoded(bytes) as Slot).endMs <= nowMs ? "named" : undefined
+    if (kind === "place") return this.hasLane(valueIn(bytes)) ? "hashed" : undefined
+    if (kind === "kept") return this.hasId(valueIn<string>(bytes)) ? "named" : undefined
+    if (kind === queueKeys.slot(this.group, 0)[0]) return valueIn<Slot>(bytes).endMs <= nowMs ? "named" : undefined
     // The id of an unfinished message stays, because that message can be of another group.
     const isKeptId = kind.startsWith(idKind) && this.hasId(kind.slice(idKind.length))
-    return isKeptId && (decoded(bytes) as IdClaim).untilMs !== undefined ? "named" : undefined
+    return isKeptId && valueIn<IdClaim>(bytes).untilMs !== undefined ? "named" : undefined
   }
 
   private hasLane(lane: unknown): boolean {
@@ -186,8 +168,9 @@ class GroupDeletion {
   /** Returns the new position of a message, if it has one. Only the id finds a message that has joined its lane. */
   private async follow(rows: QueueRows, before: Uint8Array, id: string): Promise<Array<Uint8Array>> {
     const claim = await rows.claims.get(...queueKeys.id(id))
-    const found = (await rows.find(serialOf(this.keyAt(before)))) ?? (claim && (await rows.find(claim.serial)))
-    return found === undefined ? [] : [join(rowsOf(this.messages.name), packKey(found[0]))]
+    const found =
+      (await rows.find(serialOf(keyOf(this.messages, before)))) ?? (claim && (await rows.find(claim.serial)))
+    return found === undefined ? [] : [positionOf(this.messages, found[0])]
   }
 
   /** Checks each row again, because it may have changed since the pass began. Returns the number of messages. */
@@ -201,13 +184,13 @@ class GroupDeletion {
     const removed: Array<Stored> = []
     const helpers: Array<QueueKey> = []
     for (const [at, position] of positions.entries()) {
-      const [key, bytes] = [this.keyAt(position), values[at]]
+      const [key, bytes] = [keyOf(this.messages, position), values[at]]
       const kind = bytes && this.kindOf(key, bytes, nowMs)
       if (bytes === undefined || kind === undefined) continue
       // Bypass the table, which cannot read a damaged row.
       txn.delete(position)
       if (kind === "schedule") {
-        const { nextMs, serial } = decoded(bytes) as Schedule
+        const { nextMs, serial } = valueIn<Schedule>(bytes)
         helpers.push(queueKeys.timer(nextMs, serial))
       }
       if (kind !== "message") continue

@@ -11,26 +11,13 @@
  */
 import type { KvSnapshot, Store } from "@reefkv/client/facade"
 import { yieldToEventLoop } from "@reefkv/client/internal"
-import {
-  decodeRow,
-  decodeValue,
-  join,
-  type Locator,
-  type Message,
-  packKey,
-  type QueueKey,
-  queueKeys,
-  queueMsOf,
-  rowsOf,
-  serialOf,
-  unpackKey
-} from "@reefkv/format/internal"
+import { type Locator, type Message, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import type { Background } from "../background/Background.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { PageSize } from "../store/PageSize.ts"
-import { isMessage } from "./isMessage.ts"
 import { claimOf, isLinked, isSame, QueueRows } from "./QueueRows.ts"
 import { innerTransaction, type Messages, type Transact } from "./queue.ts"
+import { isMessage, keyOf, positionOf, valueIn } from "./storedForm.ts"
 
 /** The most rows that are checked together, and the most that one transaction corrects. */
 const checkedMax = 256
@@ -52,9 +39,6 @@ interface Step {
   needsOf(row: Row): ReadonlyArray<Need>
   correct(rows: QueueRows, row: Row): Promise<unknown>
 }
-
-/** The cast is safe, because a key determines the type of its value. */
-const valueIn = <Value>(bytes: Uint8Array): Value => decodeValue(decodeRow(bytes).encoded) as Value
 
 const liveMessages: Step = {
   from: ["waiting"],
@@ -143,12 +127,10 @@ export interface RepairHost {
 }
 
 const runStep = async ({ background, store, write }: RepairHost, messages: Messages, step: Step): Promise<void> => {
-  const head = rowsOf(messages.name)
-  const positionOf = (key: Parameters<typeof packKey>[0]): Uint8Array => join(head, packKey(key))
   const readerOf =
     (reader: Pick<KvSnapshot, "getMany">): Read =>
     (keys) =>
-      reader.getMany(keys.map(positionOf))
+      reader.getMany(keys.map((key) => positionOf(messages, key)))
   const correct = (keys: ReadonlyArray<QueueKey>): Promise<void> =>
     write(async (tx) => {
       const [rows, read] = [new QueueRows(tx, messages), readerOf(innerTransaction(tx, { messages }))]
@@ -162,8 +144,9 @@ const runStep = async ({ background, store, write }: RepairHost, messages: Messa
   // A page of small rows can need large messages, so its size also depends on the rows that were read for it.
   const size = new PageSize(checkedMax)
   try {
-    for await (const scanned of snapshot.scan({ start: positionOf(step.from), end: positionOf(step.to) }).pages()) {
-      const rest = scanned.map(([at, bytes]): Row => [unpackKey(at, messages.keyTypes, head.length) as QueueKey, bytes])
+    const range = { start: positionOf(messages, step.from), end: positionOf(messages, step.to) }
+    for await (const scanned of snapshot.scan(range).pages()) {
+      const rest = scanned.map(([at, bytes]): Row => [keyOf(messages, at), bytes])
       while (rest.length > 0) {
         // An embedded store answers without a turn of the event loop, so the scan would hold up the program's jobs.
         await yieldToEventLoop()
