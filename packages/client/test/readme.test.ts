@@ -24,10 +24,6 @@ test.each(examples.map((example, i) => [`example ${i + 1}`, example] as const))(
     const file = join(directory, "example.ts")
     const source = example
       .replaceAll('"@reefkv/client"', JSON.stringify(join(import.meta.dir, "../src/index.ts")))
-      .replaceAll(
-        '"@reefkv/embedded/internal"',
-        JSON.stringify(join(import.meta.dir, "../../embedded/src/clients/open.ts"))
-      )
       .replaceAll('"effect"', JSON.stringify(import.meta.resolve("effect")))
       .replaceAll("127.0.0.1:2379", address)
       // The cluster has only just started, and the result must not depend on how busy the machine is.
