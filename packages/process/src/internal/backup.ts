@@ -1,2 +1,0 @@
-export { askLeader, askReports, sendReport } from "../backup/askLeader.ts"
-export { flushClusterBackup, makeReportReader } from "../backup/makeReportReader.ts"

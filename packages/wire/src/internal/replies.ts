@@ -1,8 +1,0 @@
-export { SMALL_REPLY_BYTES } from "../replies/Budget.ts"
-export { PacedWriter } from "../replies/PacedWriter.ts"
-export { processReplies } from "../replies/processReplies.ts"
-export { ReplyAccount, ReplyClient } from "../replies/ReplyAccount.ts"
-export { ReplyMemory } from "../replies/ReplyMemory.ts"
-export { type ReplyLimit, Reservation } from "../replies/Reservation.ts"
-export { STALLED_MS, stalledText } from "../replies/StallDetector.ts"
-export { noMemoryText, type WaitEnd, waitersText } from "../replies/WaitQueue.ts"
