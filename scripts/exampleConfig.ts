@@ -1,7 +1,6 @@
 /** Writes the example configuration files from the tables of keys; with --check only says whether they are current. */
 import { readFile, writeFile } from "node:fs/promises"
-import { exampleToml, schedulerKeys, storeKeys } from "../packages/config/src/index.ts"
-import { singleStoreKeys } from "../packages/config/src/internal/index.ts"
+import { exampleToml, schedulerKeys, singleStoreKeys, storeKeys } from "../packages/server/src/index.ts"
 
 const files = [
   {

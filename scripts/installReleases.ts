@@ -1,5 +1,5 @@
 /** Installs the previous release, which system tests run beside today's source, so that these tests need no network. */
-import { checkoutOf, hasCommit, previousRelease } from "../packages/reefkv/test/releases/checkout.ts"
+import { checkoutOf, hasCommit, previousRelease } from "../tests/product/releases/checkout.ts"
 import type { Report } from "./report.ts"
 
 /** Returns a report if the install has failed. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { parseTimeScale } from "../packages/process/src/testing/deadlines.ts"
+import { parseTimeScale } from "../packages/node/src/testing/deadlines.ts"
 import { lowestPriority, lowPriority, timeScaleAt } from "./runTests.ts"
 
 test.each([

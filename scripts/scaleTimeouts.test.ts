@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { parseTimeScale } from "../packages/process/src/testing/deadlines.ts"
+import { parseTimeScale } from "../packages/node/src/testing/deadlines.ts"
 import { root } from "./tiers.ts"
 
 test("TEST_TIME_SCALE is a number from 1 to 100, or empty", () => {
@@ -13,7 +13,7 @@ test("TEST_TIME_SCALE is a number from 1 to 100, or empty", () => {
 
 const hanging = `
   import { setDefaultTimeout, test } from "bun:test"
-  import { awaitCondition } from ${JSON.stringify(join(root, "packages/process/src/testing/awaitCondition.ts"))}
+  import { awaitCondition } from ${JSON.stringify(join(root, "packages/node/src/testing/awaitCondition.ts"))}
   setDefaultTimeout(1)
   const hang = () => new Promise(() => {})
   test("default", hang)

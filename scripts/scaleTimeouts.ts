@@ -3,7 +3,7 @@
  * `--timeout`.
  */
 import type * as bunTest from "bun:test"
-import { scaled } from "../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../packages/node/src/testing/deadlines.ts"
 
 type Callable = (...args: ReadonlyArray<unknown>) => unknown
 

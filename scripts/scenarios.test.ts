@@ -49,9 +49,9 @@ const missing = (references: ReadonlyArray<Reference>): Array<string> => {
 }
 
 const listed: Record<string, ReadonlyArray<string>> = await Bun.file(
-  join(root, "packages/sim/test/scenarioNames.json")
+  join(root, "tests/sim/test/scenarioNames.json")
 ).json()
-const page = readFileSync(join(root, "packages/sim/test/scenarios.md"), "utf8")
+const page = readFileSync(join(root, "tests/sim/test/scenarios.md"), "utf8")
 
 test("every test that the page of scenarios names is there", () => {
   const references = referencesOf(listed)

@@ -51,7 +51,7 @@ test("a comment excuses only the two lines below it", () => {
 })
 
 test("an exception does not cover the options of a property", () => {
-  const file = "packages/sim/test/workloads/a.test.ts"
+  const file = "tests/sim/test/workloads/a.test.ts"
   expect(found(`${importFc}const seed = 1\nfc.assert(property, { seed })`, file)).toEqual([`${file}:3`])
 })
 

@@ -28,7 +28,7 @@ const drawsCases =
 const ofSimulate = /^packages\/reefkv\/test\/(mistakes|simulation)\//
 
 /** Its bound of two seconds holds for the network of its own seed. Other seeds draw up to 16 times the latency. */
-const withBoundOfItsSeed = "packages/reefkv/test/contention.hunt.test.ts"
+const withBoundOfItsSeed = "tests/product/contention.hunt.test.ts"
 
 const importedNames = (text: string): ReadonlyArray<string> =>
   Array.from(text.matchAll(/^import \{([^}]*)\} from/gm), ([, list]) => list!.match(/\w+/g) ?? []).flat()
@@ -109,17 +109,17 @@ const excuse = /\/[/*]+ Fixed seed: \w/
 /** Tests that may have literal seeds, though not in the options of a property. */
 export const withLiteralSeeds: ReadonlyArray<string> = [
   // Samples of searches that the hunt runs with new seeds. The seeds are chosen to reach certain states.
-  "packages/sim/test/{disk,workloads}/*",
-  "packages/reefkv/test/{interrupted,judge,salvage}/*",
+  "tests/sim/test/{disk,workloads}/*",
+  "tests/product/{interrupted,judge,salvage}/*",
   // These seeds only give each store its own ids and timeouts. The test itself draws nothing.
   "packages/core/test/raftstore/{store,support}/*",
-  "packages/reefkv/test/virtualStore.ts",
+  "tests/product/virtualStore.ts",
   // Fixtures of scripted tests, which only have to be the same in each run.
   "apps/dashboard/test/fake/scenarios.ts",
-  "packages/network-client/test/tracing/callTraces.test.ts",
-  "packages/sim/test/{group/members,world}.test.ts",
+  "packages/client/test/tracing/callTraces.test.ts",
+  "tests/sim/test/{group/members,world}.test.ts",
   // The seed is what these test.
-  "packages/reefkv/test/{mistakes,simulation}/*",
+  "tests/product/{mistakes,simulation}/*",
   // Statistics, which leave their tolerance with some seeds.
   "bench/test/{workloads,zipfian}.test.ts",
   "packages/database/test/queues/taking.test.ts"

@@ -36,10 +36,10 @@ test("the short run covers every package, and the core", () => {
     "core/test/raftstore/workers/splitCheck",
     "scheduler/test/regions/splits",
     ...["memory", "rocksdb", "sqlite"].map((engine) => `engine-${engine}/test/conformance`),
-    "reefkv/test/hermitage/embedded",
-    "sim/test/group/faults",
-    "sim/test/workloads/quickScenarios",
-    "reefkv/test/guide/readmeExample"
+    "tests/product/hermitage/embedded",
+    "tests/sim/test/group/faults",
+    "tests/sim/test/workloads/quickScenarios",
+    "tests/product/guide/readmeExample"
   ]
   expect(required.filter((name) => !short.includes(`packages/${name}.test.ts`))).toEqual([])
 })

@@ -49,7 +49,7 @@ const clientsEnv = {
 /** Where their languages are absent, the real clients say so and count nothing. */
 const runConformance = async (env: Env = {}, flags: ReadonlyArray<string> = []): Promise<Report> => {
   const startedMs = performance.now()
-  const child = Bun.spawn([process.execPath, "conformance/run.ts", "--short", ...flags], {
+  const child = Bun.spawn([process.execPath, "tests/conformance/run.ts", "--short", ...flags], {
     cwd: root,
     env: { ...clientsEnv, ...env },
     stdout: "pipe",
@@ -105,7 +105,7 @@ const runQuick = async (part: Part, isChangedOnly: boolean): Promise<ReadonlyArr
 
 /** Returns the exit code. After a failure the run of the clients builds again, and reports it. */
 const buildClients = (): Promise<number> => {
-  const child = Bun.spawn([process.execPath, "conformance/run.ts", "build", "--short"], {
+  const child = Bun.spawn([process.execPath, "tests/conformance/run.ts", "build", "--short"], {
     cwd: root,
     env: clientsEnv,
     stdout: "inherit"

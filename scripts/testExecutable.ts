@@ -1,4 +1,4 @@
-/** Most tests of the tier `system`, and the real clients, start the executable: process/src/testing/commandOf.ts. */
+/** Most tests of the tier `system`, and the real clients, start the executable: node/src/testing/commandOf.ts. */
 import { join } from "node:path"
 import { root } from "./tiers.ts"
 

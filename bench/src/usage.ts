@@ -1,4 +1,4 @@
-import { engineKinds } from "@reefkv/config"
+import { engineKinds } from "@reefkv/engine"
 import { agingDefaults, agingEngines, agingLoads, agingSystems } from "./aging/aging.ts"
 import { appDefaults } from "./app/app.ts"
 import { pairedDefaults } from "./app/paired/pairedPlans.ts"

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { scaled } from "../../packages/process/src/testing/deadlines.ts"
+import { makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { scaled } from "../../packages/node/src/testing/deadlines.ts"
 
 export const timeoutMs = 900_000
 

@@ -1,6 +1,6 @@
 /** Without TiKV on the PATH, the comparisons run on ReefKV alone. */
 import { expect, test } from "bun:test"
-import { whyNoTikv } from "../../conformance/tikv/TikvCluster.ts"
+import { whyNoTikv } from "../../tests/conformance/tikv/TikvCluster.ts"
 import { runTiny, timeoutMs } from "./runTiny.ts"
 
 const hasTikv = whyNoTikv() === undefined

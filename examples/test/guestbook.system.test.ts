@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
 import { startServer } from "./program.ts"
 
 test("guestbook: one server is killed and comes back, then another one is killed, and no entry is lost", async () => {

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
-import { scaled } from "../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../packages/node/src/testing/deadlines.ts"
 import { exactly, withoutThreads } from "../runTests.ts"
 import type { Candidate } from "./candidates.ts"
 import type { Plant } from "./plantPreload.ts"

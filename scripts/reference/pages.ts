@@ -1,11 +1,12 @@
 /** The pages of docs/reference that are tables. */
-import { envName, keyName, nodeKeys, schedulerKeys, storeKeys, type Table } from "../../packages/config/src/index.ts"
+
 import {
   collectionErrorReasons,
   kvErrorCodes,
   kvErrorReasons,
   type ReasonFacts
 } from "../../packages/database/src/errors/errorReasons.ts"
+import { envName, keyName, nodeKeys, schedulerKeys, storeKeys, type Table } from "../../packages/server/src/index.ts"
 import { anchorOf, code, fenced, page, prose, table } from "./markdown.ts"
 import type { Metric } from "./metrics.ts"
 import type { CommandDoc, Parameter } from "./observe.ts"
@@ -73,7 +74,7 @@ const sharedWithNode = (): string => {
 }
 
 export const configurationPage = (): string =>
-  page("Configuration", "the tables of packages/config", [
+  page("Configuration", "the tables of packages/server", [
     `A process reads its settings from the TOML file of \`--config FILE\`, from the environment and from its flags. A flag overrides a variable, and a variable overrides the file. The key \`data-dir\` in the section \`[storage]\` is the variable ${code(envName("storage", "dataDir"))} and the flag ${code(`--${keyName("storage", "dataDir")}`)}.`,
     "A process does not start if a key is unknown or a value is invalid, or if a flag would have no effect. A flag or a variable cannot be empty, except for `server.status-addr`, `tracing.endpoint` and `schedule.isolation-level`, which an empty value turns off. A key that you leave out has its default. If that default contradicts a key that you have set, the process adjusts it and logs the new value. A path can begin with `~/`.",
     "`reefkv ctl config` shows and changes the keys of `[schedule]` while the cluster runs. It uses the same names and values, as in `reefkv ctl config max-store-down 10m`.",

@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import type { TransactionRecord } from "../packages/sim/src/checkers/isolation.ts"
+import type { TransactionRecord } from "../sim/src/checkers/isolation.ts"
 
 export const goCommits = ["one phase", "async commit", "two phases", "pessimistic"] as const
 

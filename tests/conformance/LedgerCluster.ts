@@ -3,8 +3,8 @@
  * code, or that of the installed checkout in the variable `TEST_CHECKOUT`.
  */
 import { join, resolve } from "node:path"
-import { awaitCondition, fetchJson, flagArgs, freeAddresses, spawnProcess } from "@reefkv/process/testing"
-import { encodeMemcomparable } from "../packages/wire/src/index.ts"
+import { awaitCondition, fetchJson, flagArgs, freeAddresses, spawnProcess } from "@reefkv/node/testing"
+import { encodeMemcomparable } from "../../packages/wire/src/index.ts"
 
 const nodeCount = 3
 const timeoutMs = 120_000
@@ -50,7 +50,7 @@ export const startLedgerCluster = async (directory: string): Promise<LedgerClust
       "schedule.merge-schedule-limit": "0"
     })
     const name = `node ${hosts[i]}`
-    const main = resolve(checkout ?? join(import.meta.dir, ".."), mainPath)
+    const main = resolve(checkout ?? join(import.meta.dir, "../.."), mainPath)
     return spawnProcess({ name, main, args: ["node", ...flags] })
   }
   const nodes = hosts.map((_, i) => start(i))

@@ -1,6 +1,6 @@
 /** A cluster of real processes for programs in other languages. They start from TEST_EXECUTABLE, if that is set. */
 import { join } from "node:path"
-import { awaitCondition, type Flags, flagArgs, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, type Flags, flagArgs, spawnProcess } from "@reefkv/node/testing"
 import type { ApiVersion } from "./programs.ts"
 
 export interface ClusterOptions {
@@ -16,7 +16,7 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 
 const anyPort = "127.0.0.1:0"
 const spawn = (app: string, args: ReadonlyArray<string>) =>
-  spawnProcess({ name: app, main: join(import.meta.dir, `../apps/${app}/src/main.ts`), args })
+  spawnProcess({ name: app, main: join(import.meta.dir, `../../apps/${app}/src/main.ts`), args })
 
 export const ctl = async (...args: ReadonlyArray<string>): Promise<string> => {
   const { code, lines, stderr } = await spawn("ctl", args).awaitEnd()

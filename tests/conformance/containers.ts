@@ -7,7 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { commandsOf, runCommands, writeProject } from "./guide/readGuide.ts"
 
-const root = join(import.meta.dir, "..")
+const root = join(import.meta.dir, "../..")
 const compose = ["compose", "--file", "deploy/compose.yaml"]
 /** Until the containers of the compose file can do their work. */
 const attemptsMax = 60

@@ -5,10 +5,10 @@
  * reads all that was confirmed.
  */
 import { join } from "node:path"
-import { awaitCondition, fetchJson, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 import { type Counts, countsOf, totalLine } from "./counts.ts"
 
-const main = join(import.meta.dir, "../packages/reefkv/src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../packages/reefkv/src/cli/reefkv.ts")
 const startTimeoutMs = 120_000
 const programTimeoutMs = 240_000
 /** Of what a failed program wrote to its standard error. */

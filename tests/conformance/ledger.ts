@@ -6,7 +6,7 @@
  * borders between buckets, so the keys of one bucket are always in one region.
  */
 import { connect, type Kv, toText } from "@reefkv/client"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { makeWorkplace } from "@reefkv/node/testing"
 import type { Counts } from "./counts.ts"
 import { type LedgerCluster, startLedgerCluster } from "./LedgerCluster.ts"
 import { type LedgerWriter, startWriter } from "./LedgerWriter.ts"

@@ -13,7 +13,7 @@ import {
   makeWorkplace,
   type RealProcess,
   type Workplace
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 
 const keyCount = 12_000
 const batchKeys = 500

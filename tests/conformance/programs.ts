@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { commandOf } from "@reefkv/process/testing"
+import { commandOf } from "@reefkv/node/testing"
 import { commits, lockings, type Offers } from "./ledgerJudge.ts"
 
 /** client-py 0.0.4 has wheels for this version of Python only, and no source package. */

@@ -18,7 +18,7 @@
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
-import { inheritOrBuildTestExecutable } from "../scripts/testExecutable.ts"
+import { inheritOrBuildTestExecutable } from "../../scripts/testExecutable.ts"
 import { startCluster } from "./cluster.ts"
 import { runContainers } from "./containers.ts"
 import { type Counts, countsOf, totalLine } from "./counts.ts"

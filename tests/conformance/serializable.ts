@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises"
 import { connect, type Isolation, KvError, type KvTransaction, toText } from "@reefkv/client"
-import { findAnomaly, type Step, type TransactionRecord } from "../packages/sim/src/checkers/isolation.ts"
-import { Rng } from "../packages/sim/src/rng/index.ts"
+import { Rng } from "../../packages/sim/src/index.ts"
+import { findAnomaly, type Step, type TransactionRecord } from "../sim/src/checkers/isolation.ts"
 import { goCommits, startGoWriter } from "./GoWriter.ts"
 
 /** Each round begins with keys that do not exist. */

@@ -1,7 +1,7 @@
 /** What `conformance tikv` does without servers, and when one crashes. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 import { Server } from "./tikv/TikvCluster.ts"
 
 test.each([

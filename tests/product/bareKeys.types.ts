@@ -1,6 +1,13 @@
 /** The compiler checks this file; it does not run. */
 import { z } from "zod"
-import { collection, type Database, type InputOf, type NewRowOf, type RowKeyOf, type RowOf } from "../src/index.ts"
+import {
+  collection,
+  type Database,
+  type InputOf,
+  type NewRowOf,
+  type RowKeyOf,
+  type RowOf
+} from "../../packages/reefkv/src/index.ts"
 
 const value = z.object({ plan: z.string().default("free"), leftAt: z.date().optional() })
 const users = collection("users", { key: [String], value, index: [["plan", "leftAt"]] })

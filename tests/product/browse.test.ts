@@ -1,10 +1,10 @@
 /** What the dashboard reads of the collections and queues that a program has written. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { encodeRow, encodeValue, indexOf, join, packKey, queueKeys, rowsOf, shapeKey } from "@reefkv/format/internal"
+import { encodeRow, encodeValue, indexOf, join, packKey, queueKeys, rowsOf, shapeKey } from "@reefkv/database"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import { collectionsOver } from "../../process/src/dashboard/collections.ts"
-import { collection, type Database, queue, unchecked } from "../src/index.ts"
+import { collectionsOver } from "../../packages/node/src/dashboard/collections.ts"
+import { collection, type Database, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "./virtualStore.ts"
 
 let world: VirtualStore

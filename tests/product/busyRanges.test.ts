@@ -1,8 +1,8 @@
 /** Default transactions that read what others keep writing, on virtual time. */
 import { describe, expect, test } from "bun:test"
 import { Effect } from "effect"
-import { outsideTransaction } from "../../network-client/src/txn/attempt/runBody.ts"
-import { collection, unchecked } from "../src/index.ts"
+import { outsideTransaction } from "../../packages/client/src/txn/attempt/runBody.ts"
+import { collection, unchecked } from "../../packages/reefkv/src/index.ts"
 import { makeWorld } from "./commitSweep/World.ts"
 import { virtualStore } from "./virtualStore.ts"
 

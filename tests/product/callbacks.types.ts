@@ -1,8 +1,8 @@
 /** Checked by the compiler alone: a function with an optional parameter still fits where a callback is expected. */
-import { type Routing, rawClientOver } from "@reefkv/network-client/internal"
+import { type Routing, rawClientOver } from "@reefkv/client"
 import { type } from "arktype"
 import { z } from "zod"
-import { searchWords } from "../src/sql.ts"
+import { searchWords } from "../../packages/reefkv/src/sql.ts"
 
 export const mapped: Array<string> = ["a"].map(searchWords)
 export const transformed: string = z.string().transform(searchWords).parse("a")

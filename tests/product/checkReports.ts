@@ -1,6 +1,6 @@
 /** Checks `sort`, `sum`, `groupBy` and `join` through each way to read. The suites of each kind of deployment call it. */
 import { expect } from "bun:test"
-import { collection, type Database, unchecked } from "../src/index.ts"
+import { collection, type Database, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const logs = collection("report logs", { key: [Number], value: unchecked(), index: ["project"] })
 const users = collection("report users", { key: [Number], value: unchecked() })

@@ -3,13 +3,13 @@ import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { connectEndpoint } from "@reefkv/backup/internal"
+import { connectEndpoint } from "@reefkv/backup"
 import { connect } from "@reefkv/client"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { TimestampStream } from "../../network-client/src/pd/TimestampStream.ts"
-import { BatchLane } from "../../network-client/src/store/BatchLane.ts"
-import { collection, open, unchecked } from "../src/index.ts"
+import { TimestampStream } from "../../packages/client/src/pd/TimestampStream.ts"
+import { BatchLane } from "../../packages/client/src/store/BatchLane.ts"
+import { collection, open, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["name"] })
 

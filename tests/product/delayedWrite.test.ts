@@ -1,7 +1,7 @@
 /** A delayed write keeps its timestamps, and a `get` of an embedded database takes none. */
 import { expect, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { collection, unchecked } from "../src/index.ts"
+import { makeKv } from "@reefkv/client"
+import { collection, unchecked } from "../../packages/reefkv/src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { openStore } from "./writerWorld.ts"
 

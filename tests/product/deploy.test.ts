@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
-const deploy = join(import.meta.dir, "../../../deploy")
+const deploy = join(import.meta.dir, "../../deploy")
 const filesLike = (name: RegExp) => readdirSync(deploy).filter((one) => name.test(one))
 const read = (name: string) => readFileSync(join(deploy, name), "utf8")
 

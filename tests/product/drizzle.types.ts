@@ -1,9 +1,9 @@
 /** Checked by the compiler alone: the types of `reefkv/drizzle`. */
 import { eq } from "drizzle-orm"
 import { z } from "zod"
-import { drizzleOf, tablesOf } from "../src/drizzle.ts"
-import { collection, unchecked } from "../src/index.ts"
-import type { Sql } from "../src/sql.ts"
+import { drizzleOf, tablesOf } from "../../packages/reefkv/src/drizzle.ts"
+import { collection, unchecked } from "../../packages/reefkv/src/index.ts"
+import type { Sql } from "../../packages/reefkv/src/sql.ts"
 import { schema, t } from "./drizzle/shop.ts"
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
-import { Model } from "../../engine/src/plain/Model.ts"
-import { defineEngine, engineLimits } from "../src/engine.ts"
-import { collection, open, unchecked } from "../src/index.ts"
+import { Model } from "../../packages/engine/src/plain/Model.ts"
+import { defineEngine, engineLimits } from "../../packages/reefkv/src/engine.ts"
+import { collection, open, unchecked } from "../../packages/reefkv/src/index.ts"
 
 test("the longest key that a store writes is that of engineLimits", async () => {
   let longest = 0

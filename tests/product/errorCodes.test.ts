@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Worker } from "node:worker_threads"
-import { open as openBytes } from "@reefkv/embedded/internal"
-import { collection, KvError, open, unchecked } from "../src/index.ts"
+import { open as openBytes } from "@reefkv/embedded"
+import { collection, KvError, open, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-codes-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))

@@ -13,7 +13,7 @@ import {
   type Table,
   type TableReader,
   unchecked
-} from "../src/index.ts"
+} from "../../packages/reefkv/src/index.ts"
 
 type Json = string | number | null | Array<Json> | { [name: string]: Json }
 interface Post {

@@ -1,6 +1,6 @@
 /** The compiler checks the steps of `migrations` against the schema. This file is only type-checked. */
 import { z } from "zod"
-import { collection, type FieldStep, queue, unchecked } from "../src/index.ts"
+import { collection, type FieldStep, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const value = z.object({ email: z.string(), team: z.string() })
 const key = [Number] as const

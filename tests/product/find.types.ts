@@ -1,6 +1,6 @@
 /** Checked by the compiler alone: the types of `find`. */
 import { z } from "zod"
-import { collection, type Database, type List, type TableReader, unchecked } from "../src/index.ts"
+import { collection, type Database, type List, type TableReader, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const value = z.object({
   status: z.enum(["new", "paid"]),

@@ -4,7 +4,7 @@
  */
 import { expect, setDefaultTimeout, test } from "bun:test"
 import { Stream } from "effect"
-import { seedRange } from "../../../scripts/testSeed.ts"
+import { seedRange } from "../../scripts/testSeed.ts"
 import { makeWorld } from "./commitSweep/World.ts"
 
 setDefaultTimeout(60_000)

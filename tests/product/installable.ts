@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { quickRuntime } from "../../../scripts/runTests.ts"
+import { quickRuntime } from "../../scripts/runTests.ts"
 
 /** Returns the command's standard output. */
 export const run = (command: ReadonlyArray<string>, cwd: string, env: Record<string, string> = {}): string => {
@@ -23,7 +23,11 @@ export const writeTarball = (folder: string): string => {
   if (shared !== undefined && existsSync(shared)) tarball ??= readFileSync(shared)
   if (tarball === undefined) {
     const built = join(folder, "package")
-    run([process.execPath, join(import.meta.dir, "../scripts/build.ts"), built], folder, quickRuntime)
+    run(
+      [process.execPath, join(import.meta.dir, "../../packages/reefkv/scripts/build.ts"), built],
+      folder,
+      quickRuntime
+    )
     run([process.execPath, "pm", "pack", "--quiet", "--filename", path], built)
     tarball = readFileSync(path)
     if (shared !== undefined) {
@@ -42,7 +46,7 @@ export const writeRepository = (folder: string): string => {
   for (const setting of ["core.compression", "pack.window"]) run(["git", "config", setting, "0"], repository)
   const user = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
   const git = ["git", `--git-dir=${repository}`, "--work-tree=.", ...user]
-  const workspace = join(import.meta.dir, "../../..")
+  const workspace = join(import.meta.dir, "../..")
   run([...git, "add", "--all"], workspace)
   run([...git, "commit", "--quiet", "--no-gpg-sign", "--message", "all files"], workspace)
   return `git+${pathToFileURL(repository)}`

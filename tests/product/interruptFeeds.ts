@@ -1,7 +1,7 @@
 /** Lets an embedded store answer its feeds as after a restart. The simulator's feedVerdicts.test.ts has real restarts. */
 import { spyOn } from "bun:test"
-import { Watcher } from "../../network-client/src/watch/Watcher.ts"
-import { InitialScans } from "../../storage/src/feed/InitialScans.ts"
+import { Watcher } from "../../packages/client/src/watch/Watcher.ts"
+import { InitialScans } from "../../packages/storage/src/feed/InitialScans.ts"
 
 /** Call it before the feeds begin, and `mock.restore` after the test. The result ends all streams. */
 export const interruptFeeds = () => {

@@ -1,12 +1,12 @@
 /** A later release has raised the version in a collection's shape. Every reader must refuse it, and change nothing. */
 import { expect, test } from "bun:test"
-import { collectionNamed, listCollections } from "@reefkv/format/internal/browse"
+import { collectionNamed, listCollections } from "@reefkv/database"
 import { Effect } from "effect"
-import { openFiles } from "../../ctl/test/transfer/files.ts"
-import { compareIndexes } from "../../format/src/check/compareIndexes.ts"
-import { decodeValue, encodeValue, shapeKey } from "../../format/src/index.ts"
-import { collection, queue, unchecked } from "../src/index.ts"
-import { openSql } from "../src/sql.ts"
+import { openFiles } from "../../packages/ctl/test/transfer/files.ts"
+import { compareIndexes } from "../../packages/database/src/format/check/compareIndexes.ts"
+import { decodeValue, encodeValue, shapeKey } from "../../packages/database/src/index.ts"
+import { collection, queue, unchecked } from "../../packages/reefkv/src/index.ts"
+import { openSql } from "../../packages/reefkv/src/sql.ts"
 import { virtualStore } from "./virtualStore.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["mail"] })

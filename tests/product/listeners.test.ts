@@ -1,9 +1,9 @@
 /** The library's side of the rule for listeners and tokens. For the host `127.1`, see cli/listeners.system.test.ts. */
 import { expect, test } from "bun:test"
-import { nodeFlags } from "../src/cluster/nodeFlags.ts"
-import { flagsText } from "../src/cluster/SharedNode.ts"
-import { connect, open } from "../src/index.ts"
-import { serveKvConnect } from "../src/kvConnect.ts"
+import { nodeFlags } from "../../packages/reefkv/src/cluster/nodeFlags.ts"
+import { flagsText } from "../../packages/reefkv/src/cluster/SharedNode.ts"
+import { connect, open } from "../../packages/reefkv/src/index.ts"
+import { serveKvConnect } from "../../packages/reefkv/src/kvConnect.ts"
 
 test("serveKvConnect beyond loopback needs a token or insecure", async () => {
   await using db = await open()

@@ -1,8 +1,8 @@
 /** What the users of a feed do once a store has answered it: docs/internals/feed-history.md. */
 import { afterEach, expect, mock, test } from "bun:test"
 import { Effect } from "effect"
-import { watch } from "../../database/src/background/changes.ts"
-import { collection, queue, unchecked } from "../src/index.ts"
+import { watch } from "../../packages/database/src/background/changes.ts"
+import { collection, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 import { interruptFeeds } from "./interruptFeeds.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { inWorld, keysAt, problemOf, startWriter, until } from "./writerWorld.ts"

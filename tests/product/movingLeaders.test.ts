@@ -1,14 +1,14 @@
 /** A feed stays proven while the leadership moves faster than initial scans end: docs/internals/feed-history.md. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { Trace, World } from "@reefkv/sim-world/internal"
+import { Trace, World } from "@reefkv/sim"
 import { Effect } from "effect"
-import { Run } from "../../sim/src/Run.ts"
-import { FeedFollower } from "../../sim/src/workloads/FeedFollower.ts"
-import { calmOptions } from "../../sim/src/workloads/scenarios/calm.ts"
-import { Steps } from "../../sim/src/workloads/scenarios/steps.ts"
-import { Transacting, writeAll } from "../../sim/src/workloads/scenarios/transactions/transacting.ts"
-import { FeedStream } from "../../storage/src/feed/FeedStream.ts"
-import { InitialScans } from "../../storage/src/feed/InitialScans.ts"
+import { FeedStream } from "../../packages/storage/src/feed/FeedStream.ts"
+import { InitialScans } from "../../packages/storage/src/feed/InitialScans.ts"
+import { Run } from "../sim/src/Run.ts"
+import { FeedFollower } from "../sim/src/workloads/FeedFollower.ts"
+import { calmOptions } from "../sim/src/workloads/scenarios/calm.ts"
+import { Steps } from "../sim/src/workloads/scenarios/steps.ts"
+import { Transacting, writeAll } from "../sim/src/workloads/scenarios/transactions/transacting.ts"
 
 // Fixed seed: the plot decides the order of all events that matter.
 const seed = 1

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { connectEndpoint } from "@reefkv/backup/internal"
-import { connectStore, guardRestores, withSecurity } from "@reefkv/client/internal"
+import { connectEndpoint } from "@reefkv/backup"
+import { connectStore, guardRestores, withSecurity } from "@reefkv/client"
 import {
   countersDueBetween,
   decodeRow,
@@ -16,16 +16,16 @@ import {
   packKey,
   rowsOf,
   tuplesWith
-} from "@reefkv/format/internal"
-import { startLocalCluster } from "@reefkv/process"
-import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+} from "@reefkv/database"
+import { startLocalCluster } from "@reefkv/node"
+import { awaitCondition, quickStoreFlags } from "@reefkv/node/testing"
 import { Effect, Exit, Scope } from "effect"
-import { expiryTiming } from "../../database/src/collections/rows/deleteExpired.ts"
-import { makeDatabase } from "../../database/src/database/makeDatabase.ts"
-import { filesIn, makeCertificateSet } from "../../grpc/src/certificates/index.ts"
-import { signToken } from "../../grpc/src/tokens/index.ts"
-import { restoreLeaseMs } from "../../network-client/src/routing/RestoreGate.ts"
-import { collection, queue, unchecked } from "../src/index.ts"
+import { restoreLeaseMs } from "../../packages/client/src/routing/RestoreGate.ts"
+import { expiryTiming } from "../../packages/database/src/collections/rows/deleteExpired.ts"
+import { makeDatabase } from "../../packages/database/src/database/makeDatabase.ts"
+import { collection, queue, unchecked } from "../../packages/reefkv/src/index.ts"
+import { filesIn, makeCertificateSet } from "../../packages/rpc/src/grpc/certificates/index.ts"
+import { signToken } from "../../packages/rpc/src/index.ts"
 import { ctlAt } from "./queueCommands.ts"
 
 const testTimeoutMs = 120_000

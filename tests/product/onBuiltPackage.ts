@@ -27,5 +27,5 @@ const virtualStore = async () => {
   }
 }
 
-mock.module(join(import.meta.dir, "../src/index.ts"), () => reefkv)
+mock.module(join(import.meta.dir, "../../packages/reefkv/src/index.ts"), () => reefkv)
 mock.module(join(import.meta.dir, "virtualStore.ts"), () => ({ virtualStore }))

@@ -1,7 +1,7 @@
 /** A virtual machine is paused: its monotonic clock stands still, and afterwards its wall clock steps forward. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { collection, queue, unchecked } from "../src/index.ts"
+import { makeMemoryArchive } from "@reefkv/backup"
+import { collection, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { dayMs, keysAt, openStore, safePointMsOf, startWriter, typesOf } from "./writerWorld.ts"
 

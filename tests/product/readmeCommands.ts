@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 
-const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
+const readme = readFileSync(join(import.meta.dir, "../../README.md"), "utf8")
 const block = /^```(\w*)\n(.*?)^```$/gms
 const inBlocks = Array.from(readme.matchAll(block)).flatMap(([, language, text]) =>
   ["ts", "text", "toml"].includes(language ?? "") ? [] : text.replaceAll(/#.*/g, "").split("\n")

@@ -1,6 +1,6 @@
 /** Checked by the compiler alone: the option `references`. */
 import { z } from "zod"
-import { collection, type Database, type ReferenceReport, unchecked } from "../src/index.ts"
+import { collection, type Database, type ReferenceReport, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const tenants = collection("tenants", { key: [String], value: unchecked<{ name: string }>() })
 const plans = collection("plans", { key: [String, Number], value: unchecked<{ price: number }>() })

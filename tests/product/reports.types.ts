@@ -11,7 +11,7 @@ import {
   type Table,
   type TableReader,
   unchecked
-} from "../src/index.ts"
+} from "../../packages/reefkv/src/index.ts"
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 const typeOf = <Actual>(_: Actual) => ({ is: <Wanted>(..._: Equal<Actual, Wanted> extends true ? [] : [never]) => {} })

@@ -1,6 +1,6 @@
 /** Checked by the compiler alone: `keyFields`, `generate` and the calls that write one row. */
 import { z } from "zod"
-import { type Collection, collection, type Database, type Table, unchecked } from "../src/index.ts"
+import { type Collection, collection, type Database, type Table, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const user = z.object({ id: z.number(), name: z.string(), plan: z.string().default("free") })
 const users = collection("users", {

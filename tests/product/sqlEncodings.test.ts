@@ -7,9 +7,9 @@ import { dirname } from "node:path"
 import { and, asc, between, eq, gt, inArray, max, sql as raw } from "drizzle-orm"
 import * as fc from "fast-check"
 import { z } from "zod"
-import { drizzleOf, tablesOf } from "../src/drizzle.ts"
-import { collection, type Database, open } from "../src/index.ts"
-import { openSql, type Sql } from "../src/sql.ts"
+import { drizzleOf, tablesOf } from "../../packages/reefkv/src/drizzle.ts"
+import { collection, type Database, open } from "../../packages/reefkv/src/index.ts"
+import { openSql, type Sql } from "../../packages/reefkv/src/sql.ts"
 
 const midnight = Date.UTC(2027, 2, 14)
 const hour = 3_600_000

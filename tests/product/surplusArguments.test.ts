@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Readable } from "node:stream"
-import { collection, type Database, open, queue, unchecked } from "../src/index.ts"
+import { collection, type Database, open, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const users = collection("users", { key: [Number], keyFields: ["id"], value: unchecked(), unique: ["name"] })
 const mails = queue("mails", { value: unchecked() })

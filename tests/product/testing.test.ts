@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import type { OpenOptions } from "../src/open/OpenOptions.ts"
-import { databaseForEachTest } from "../src/testing.ts"
+import type { OpenOptions } from "../../packages/reefkv/src/open/OpenOptions.ts"
+import { databaseForEachTest } from "../../packages/reefkv/src/testing.ts"
 
 /** Runs the hooks as a test runner does. */
 const runner = (options?: OpenOptions) => {

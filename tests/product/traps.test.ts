@@ -13,7 +13,7 @@ import {
   open,
   queue,
   unchecked
-} from "../src/index.ts"
+} from "../../packages/reefkv/src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked<{ name: string }>(), index: ["name"] })
 const mails = queue("mails", { value: unchecked<string>() })

@@ -4,14 +4,21 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { z } from "zod"
-import { CollectionError, collection, KvError, open, queue, UnrecoverableError } from "../src/index.ts"
-import { openSql } from "../src/sql.ts"
-import { advanceClock } from "../src/testing.ts"
+import {
+  CollectionError,
+  collection,
+  KvError,
+  open,
+  queue,
+  UnrecoverableError
+} from "../../packages/reefkv/src/index.ts"
+import { openSql } from "../../packages/reefkv/src/sql.ts"
+import { advanceClock } from "../../packages/reefkv/src/testing.ts"
 
 const notes = collection("notes", { key: [Number], value: z.object({ text: z.string() }), unique: ["text"] })
 
 /** The query avoids the preload's mock, so this is the second copy's `open`. */
-const { open: openInSecond } = await import("../src/open.ts?second")
+const { open: openInSecond } = await import("../../packages/reefkv/src/open.ts?second")
 
 test("openSql names the setting that leaves one copy", async () => {
   await using db = await open()

@@ -5,7 +5,7 @@
 import { mock } from "bun:test"
 import { join } from "node:path"
 
-const openers = ["../src/open.ts", "virtualStore.ts"].map((path) => join(import.meta.dir, path))
+const openers = ["../../packages/reefkv/src/open.ts", "virtualStore.ts"].map((path) => join(import.meta.dir, path))
 const first = await Promise.all(openers.map(async (path) => ({ ...(await import(path)) })))
 for (const path of Object.keys(require.cache)) if (/\/packages\/[^/]+\/src\//.test(path)) delete require.cache[path]
 for (const [at, path] of openers.entries()) mock.module(path, () => first[at])

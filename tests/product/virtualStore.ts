@@ -3,14 +3,13 @@
  * So a test waits with `clock.pause`, and the speed of the machine changes nothing.
  */
 
-import { makeKv } from "@reefkv/client/internal"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
-import { realTimers } from "@reefkv/network-client/internal"
+import { makeKv, realTimers } from "@reefkv/client"
+import { makeEmbeddedClient } from "@reefkv/embedded"
 import { Clock, Duration, Effect, Exit, Random, Scope } from "effect"
-import type { DatabaseOptions } from "../../database/src/database/DatabaseOptions.ts"
-import { loadChanges } from "../../database/src/database/loadChanges.ts"
-import { makeDatabase } from "../../database/src/database/makeDatabase.ts"
-import { makeClock } from "../../database/src/time/Clock.ts"
+import type { DatabaseOptions } from "../../packages/database/src/database/DatabaseOptions.ts"
+import { loadChanges } from "../../packages/database/src/database/loadChanges.ts"
+import { makeDatabase } from "../../packages/database/src/database/makeDatabase.ts"
+import { makeClock } from "../../packages/database/src/time/Clock.ts"
 import { isOnTikv, resolveEveryMs } from "./tikv/target.ts"
 
 // Virtual time does not wait for an import.
@@ -103,7 +102,7 @@ const startTime = (firstWallMs: number) => {
   }
 }
 
-const loadFront = () => import("../../client/test/tikv/inProcessTikv.ts")
+const loadFront = () => import("../../packages/client/test/tikv/inProcessTikv.ts")
 
 export type VirtualStore = Awaited<ReturnType<typeof virtualStore>>
 

@@ -5,8 +5,7 @@
  */
 import { afterAll, beforeAll } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
-import { enterProcess, localProcess } from "@reefkv/client/internal"
-import { realTimers } from "@reefkv/network-client/internal"
+import { enterProcess, localProcess, realTimers } from "@reefkv/client"
 import { Clock, Context, Duration, Effect } from "effect"
 
 /** The compiler, the collector and the allocator run none of the program's work. */

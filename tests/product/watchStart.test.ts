@@ -1,10 +1,9 @@
 /** A watch reports every commit that a read, started after `watch()` was called, does not see. */
 import { describe, expect, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError, makeKv } from "@reefkv/client"
 import { Effect, Fiber, Stream } from "effect"
-import { clientsOfPart } from "../../embedded/src/inProcess/StorePart.ts"
-import { collection, unchecked } from "../src/index.ts"
+import { clientsOfPart } from "../../packages/embedded/src/inProcess/StorePart.ts"
+import { collection, unchecked } from "../../packages/reefkv/src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
 import { openStore } from "./writerWorld.ts"
 

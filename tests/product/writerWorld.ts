@@ -1,20 +1,21 @@
 /** Embedded stores, an archive in memory and writers of a continuous backup, all on virtual time. */
 import { expect } from "bun:test"
-import { makeMemoryArchive, within } from "@reefkv/archive/internal"
 import {
   basePrefix,
   checkSuccessor,
   embeddedEndpoint,
+  makeMemoryArchive,
   planRestore,
   readBase,
   readLogObject,
   readTimeline,
   restoreBase,
-  runWriter
-} from "@reefkv/backup/internal"
+  runWriter,
+  within
+} from "@reefkv/backup"
 import { KvError } from "@reefkv/client"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
-import { unreadableRange } from "@reefkv/engine/internal"
+import { makeEmbeddedClient } from "@reefkv/embedded"
+import { unreadableRange } from "@reefkv/engine"
 import { EMPTY, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Exit, Latch, Scope, Stream } from "effect"
 import { virtualStore } from "./virtualStore.ts"

@@ -1,10 +1,10 @@
 /** The clock offset of a database reaches its guests, the clients of a cluster, the tools, and a copy that is restored. */
 import { expect, spyOn, test } from "bun:test"
-import { connectEndpoint } from "@reefkv/backup/internal"
-import { freeAddresses } from "@reefkv/process/testing"
+import { connectEndpoint } from "@reefkv/backup"
+import { freeAddresses } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { openFiles } from "../../ctl/test/transfer/files.ts"
-import { collection, connect, open, queue, unchecked } from "../src/index.ts"
+import { openFiles } from "../../packages/ctl/test/transfer/files.ts"
+import { collection, connect, open, queue, unchecked } from "../../packages/reefkv/src/index.ts"
 import { makePrograms } from "./backup/programs.ts"
 
 const hour = 3_600_000

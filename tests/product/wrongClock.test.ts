@@ -1,13 +1,12 @@
 /** Once the clock is right, dates are right: docs/guide/expiry.md. The time of timestamps has its tests in the scheduler. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { readTimeline } from "@reefkv/backup/internal"
+import { makeMemoryArchive, readTimeline } from "@reefkv/backup"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import { dateOf, timesOf, withReading } from "../../backup/src/log/calendar.ts"
-import { planRestore } from "../../backup/src/log/Timeline.ts"
-import { keptBases } from "../../backup/src/writer/retention.ts"
-import { queue, UnrecoverableError, unchecked } from "../src/index.ts"
+import { dateOf, timesOf, withReading } from "../../packages/backup/src/log/calendar.ts"
+import { planRestore } from "../../packages/backup/src/log/Timeline.ts"
+import { keptBases } from "../../packages/backup/src/writer/retention.ts"
+import { queue, UnrecoverableError, unchecked } from "../../packages/reefkv/src/index.ts"
 import { startMs, virtualStore } from "./virtualStore.ts"
 import { dayMs, keysAt, moment, openStore, startWriter } from "./writerWorld.ts"
 

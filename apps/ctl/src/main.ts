@@ -1,5 +1,5 @@
 /** `bun run ctl …`: inspects and changes a cluster. */
 import { ctl } from "@reefkv/ctl"
-import { runProcess } from "@reefkv/process"
+import { runProcess } from "@reefkv/node"
 
 runProcess(ctl)

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import type { ClusterState, EventRow, RegionRow } from "@reefkv/server/dashboard"
+import type { ClusterState, EventRow, RegionRow } from "@reefkv/server"
 import { asSeen } from "../src/page/state/asSeen.ts"
 import { applyMessage, OTHER_EVENTS_MAX, positionOf, positionOfKey } from "../src/page/state/cluster.ts"
 import { compareKeys } from "../src/page/state/keyText.ts"

@@ -2,7 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import type { Browser, Locator, Page } from "playwright-core"
-import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { chromiumPath, laptop, launch, phone, visit } from "./browser.ts"
 import { type Scenario, worldOf } from "./fake/scenarios.ts"
 import { type Served, serve } from "./fake/serve.ts"

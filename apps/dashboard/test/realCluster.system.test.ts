@@ -5,7 +5,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import type { Browser, Page } from "playwright-core"
 import { connect as connectKv } from "../../../packages/client/src/index.ts"
-import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import {
   awaitCondition,
   awaitReplicated,
@@ -13,7 +13,7 @@ import {
   startCluster,
   storeRegions,
   type TestCluster
-} from "../../../packages/process/src/testing/index.ts"
+} from "../../../packages/node/src/testing/index.ts"
 import { connect } from "../../../packages/reefkv/src/index.ts"
 import { fillCollections } from "../../playground/src/collections.ts"
 import { chromiumPath, laptop, launch } from "./browser.ts"

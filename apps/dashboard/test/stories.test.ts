@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import { storiesOf } from "../src/page/state/stories.ts"
 
 let nextId = 1

@@ -1,9 +1,14 @@
 /** Two small related collections, for the dashboard's Collections tab and for a join in `ctl sql`. */
-import { RawClient, TxnClient } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/internal"
-import { clusterLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
-import { collection, type Database, unchecked } from "@reefkv/database/internal/api"
-import { readShape } from "@reefkv/database/internal/rows"
+import { makeKv, RawClient, TxnClient } from "@reefkv/client"
+import {
+  clusterLeaseMs,
+  collection,
+  type Database,
+  makeDatabase,
+  makeWarn,
+  readShape,
+  unchecked
+} from "@reefkv/database"
 import { Effect } from "effect"
 import { type City, readCities } from "./cities.ts"
 

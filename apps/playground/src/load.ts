@@ -4,8 +4,7 @@
  */
 
 import type { KvError, RawClientService } from "@reefkv/client"
-import { equalBytes } from "@reefkv/wire"
-import { counted } from "@reefkv/wire/internal"
+import { counted, equalBytes } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import type { DataSet } from "./dataset.ts"
 import type { Pair } from "./Pairs.ts"

@@ -5,32 +5,33 @@
  */
 
 import { dashboardFiles } from "@reefkv/app-dashboard/assets"
+import { expandHome } from "@reefkv/base"
 import { layerClient, RawClient, readApiVersion } from "@reefkv/client"
-import { ConfigProblems } from "@reefkv/config"
-import {
-  type EventLine,
-  expandHome,
-  fileProblem,
-  loadEngine,
-  runProcess,
-  StartError,
-  schedulerEventLine,
-  startLocalCluster,
-  storeEventLine
-} from "@reefkv/process"
 import {
   dataVariables,
   encodingFlag,
   engineFlag,
   engineText,
+  fileProblem,
+  loadEngine,
   readSharedConfig,
   refuseVariables,
+  runProcess,
+  StartError,
   securityVariables,
   sharedConfigFlag,
+  startLocalCluster,
   textFlag
-} from "@reefkv/process/internal"
-import { changeOf, makeFirstReport } from "@reefkv/server"
-import { counted } from "@reefkv/wire/internal"
+} from "@reefkv/node"
+import {
+  ConfigProblems,
+  changeOf,
+  type EventLine,
+  makeFirstReport,
+  schedulerEventLine,
+  storeEventLine
+} from "@reefkv/server"
+import { counted } from "@reefkv/wire"
 import { Clock, Effect, FileSystem, Option } from "effect"
 import { Command, Flag } from "effect/cli"
 import {

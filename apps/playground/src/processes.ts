@@ -1,6 +1,6 @@
 /** Runs the scheduler and the stores as processes of their own; SIGTERM stops them. */
 import { fileURLToPath } from "node:url"
-import { loadEngine, localGroup, StartError } from "@reefkv/process"
+import { loadEngine, localGroup, StartError } from "@reefkv/node"
 import { Deferred, Effect, Stream } from "effect"
 import { ChildProcess, type ChildProcessSpawner } from "effect/process"
 import { type ClusterOptions, playgroundSchedulerSettings, playgroundSettings } from "./Cluster.ts"

@@ -2,8 +2,7 @@
 
 import type { RawClientService, RegionDescription } from "@reefkv/client"
 import { votersAmong } from "@reefkv/scheduler"
-import { metapb } from "@reefkv/wire"
-import { counted } from "@reefkv/wire/internal"
+import { counted, metapb } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import type { LoadResult, ReadBackResult } from "./load.ts"
 

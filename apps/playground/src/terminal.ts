@@ -5,7 +5,7 @@
  * - plain: lines only, with the events among them, for files, pipes and terminals without colours. A progress bar is redrawn in
  *   place on a terminal, and otherwise printed every few per cent.
  */
-import { progressBar } from "@reefkv/process"
+import { progressBar } from "@reefkv/node"
 import { terminalLine } from "@reefkv/wire"
 import type { Cluster } from "./live/ClusterWatch.ts"
 import { draw } from "./live/draw.ts"

@@ -1,7 +1,7 @@
 /** TLS for the playground, with the certificates of one folder. Without a folder there is none. */
-import { makeTls, Security } from "@reefkv/grpc"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { StartError } from "@reefkv/process"
+
+import { StartError } from "@reefkv/node"
+import { filesIn, makeCertificateSet, makeTls, Security } from "@reefkv/rpc"
 import { Effect, Option } from "effect"
 
 const certificateDays = 365

@@ -4,7 +4,7 @@
  */
 
 import { RawClient, TxnClient } from "@reefkv/client"
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Random, Schedule } from "effect"
 

@@ -1,6 +1,6 @@
 /** The sample collections never overwrite what a user has stored. */
 import { expect, test } from "bun:test"
-import { readShape } from "@reefkv/database/internal/rows"
+import { readShape } from "@reefkv/database"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { fillCollections } from "../src/collections.ts"
 

@@ -11,7 +11,7 @@ import {
   startCluster,
   storeRegions,
   type TestCluster
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
 const keys = 400

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/node/testing"
 
 test("--schedulers 3 runs a group, and status and metrics show it without a warning about its one machine", async () => {
   await using workplace = makeWorkplace()

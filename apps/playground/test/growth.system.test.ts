@@ -1,7 +1,7 @@
 /** A new cluster of real processes: a store is killed while the first region gets its replicas. */
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, fetchJson, startCluster, type TestCluster } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, startCluster, type TestCluster } from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
 const operatorsIntervals = {

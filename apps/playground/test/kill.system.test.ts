@@ -14,7 +14,7 @@ import {
   steadyLeaderFlags,
   storeEvents,
   type TestCluster
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000

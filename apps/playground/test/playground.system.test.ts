@@ -7,7 +7,7 @@ import { readdirSync, writeFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { awaitCondition, directoryBytes, fetchJson } from "@reefkv/process/testing"
+import { awaitCondition, directoryBytes, fetchJson } from "@reefkv/node/testing"
 import {
   childPids,
   isAlive,

@@ -13,8 +13,8 @@ import {
   quickStoreFlags,
   regionsOf,
   startCluster
-} from "@reefkv/process/testing"
-import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
+} from "@reefkv/node/testing"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000

@@ -11,7 +11,7 @@ import {
   startCluster,
   steadyLeaderFlags,
   type TestCluster
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 import { startMeasuredLoad } from "./support/MeasuredLoad.ts"
 
 const testTimeoutMs = 120_000

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, makeWorkplace } from "@reefkv/node/testing"
 
 const START_BALANCE = 1_000
 

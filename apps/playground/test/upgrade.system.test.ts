@@ -1,12 +1,12 @@
 /**
  * The chapter "Rolling upgrade" of docs/guide/upgrade.md: its commands are run as they stand there, for each process of a cluster that clients use
- * all the time. packages/process/test/upgrade.system.test.ts opens the data of earlier releases.
+ * all the time. packages/node/test/upgrade.system.test.ts opens the data of earlier releases.
  */
 import { expect, test } from "bun:test"
 import { chmodSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { commandOf, startCluster } from "@reefkv/process/testing"
+import { commandOf, startCluster } from "@reefkv/node/testing"
 import { allMoney, moneyIn, startMixedLoad } from "./support/MixedLoad.ts"
 
 /** Calls before each process is stopped, so that clients are connected to all. */

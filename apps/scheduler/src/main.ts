@@ -1,5 +1,5 @@
 /** `bun run scheduler`: runs one scheduler. */
 import { dashboardFiles } from "@reefkv/app-dashboard/assets"
-import { runProcess, schedulerCommand } from "@reefkv/process"
+import { runProcess, schedulerCommand } from "@reefkv/node"
 
 runProcess(schedulerCommand(process.env, dashboardFiles))

@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { fetchJson, flagArgs, makeWorkplace } from "@reefkv/process/testing"
+import { fetchJson, flagArgs, makeWorkplace } from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
 

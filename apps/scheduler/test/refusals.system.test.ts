@@ -6,14 +6,7 @@ import { describe, expect, test } from "bun:test"
 import { cpSync, truncateSync, writeFileSync } from "node:fs"
 import { createServer } from "node:net"
 import { join } from "node:path"
-import {
-  directoryBytes,
-  type Flags,
-  flagArgs,
-  makeWorkplace,
-  startCluster,
-  type Workplace
-} from "@reefkv/process/testing"
+import { directoryBytes, type Flags, flagArgs, makeWorkplace, startCluster, type Workplace } from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
 

@@ -1,4 +1,4 @@
 /** `bun run store`: runs one store. */
-import { runProcess, storeCommand } from "@reefkv/process"
+import { runProcess, storeCommand } from "@reefkv/node"
 
 runProcess(storeCommand(process.env))

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitReplicated, freeAddresses, type Member, startCluster } from "@reefkv/process/testing"
-import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
+import { awaitReplicated, freeAddresses, type Member, startCluster } from "@reefkv/node/testing"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 
 const testTimeoutMs = scaled(120_000)
 const pageBytes = 4_096

@@ -14,7 +14,7 @@ import {
   makeWorkplace,
   startCluster,
   type Workplace
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
 

@@ -5,7 +5,7 @@
 import { mkdir, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { tabPort } from "@reefkv/sim/parts"
+import { tabPort } from "@reefkv/sim-workloads"
 import { buildFiles } from "./files.ts"
 import { serve } from "./serve.ts"
 

@@ -3,7 +3,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { Rng } from "@reefkv/sim/rng"
+import { Rng } from "@reefkv/sim"
 import { seedRange } from "../../../scripts/testSeed.ts"
 import { linkOf, linkTargetOf } from "../src/page/state/link.ts"
 import { type Tour, type TourStep, tours } from "../src/page/tours/tours.ts"

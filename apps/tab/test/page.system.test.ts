@@ -1,10 +1,10 @@
 /** The page in a real browser. */
 
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test"
-import { runSeed, workloadNamed } from "@reefkv/sim"
-import { Trace } from "@reefkv/sim/parts"
+import { Trace } from "@reefkv/sim"
+import { runSeed, workloadNamed } from "@reefkv/sim-workloads"
 import type { Browser, Page } from "playwright-core"
-import { scaled } from "../../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { buildFiles } from "../src/files.ts"
 import { type Served, serve } from "../src/serve.ts"
 import { chromiumPath, launch } from "./browser.ts"

@@ -2,7 +2,7 @@
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { median } from "../cluster/closedLoop.ts"
 import type { Servers } from "../cluster/Servers.ts"
 import { otherName } from "../cluster/systems.ts"

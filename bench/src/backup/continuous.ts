@@ -10,7 +10,7 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { connect, type Database, open } from "reefkv"
 import { median } from "../cluster/closedLoop.ts"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"

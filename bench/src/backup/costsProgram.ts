@@ -3,10 +3,10 @@
  * and its writer run on the virtual time of that checkout's tests. It prints the result as JSON.
  */
 import { join } from "node:path"
-import type * as Archives from "@reefkv/archive/internal"
-import type * as Backups from "@reefkv/backup/internal"
-import type * as Embedded from "@reefkv/embedded/internal"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import type * as Archives from "@reefkv/backup"
+import type * as Backups from "@reefkv/backup"
+import type * as Embedded from "@reefkv/embedded"
+import { firstNotBelow } from "@reefkv/wire"
 import type * as Effects from "effect"
 import type * as Reefkv from "reefkv"
 import { seedDefault, seededRandom } from "../process/seeded.ts"
@@ -20,7 +20,7 @@ const { makeMemoryArchive }: typeof Archives = await load("@reefkv/archive/inter
 const { embeddedEndpoint, restoreAt, runWriter }: typeof Backups = await load("@reefkv/backup/internal")
 const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/embedded/internal", "packages/reefkv")
 const { collection, unchecked }: typeof Reefkv = await load("reefkv")
-const { makeKv }: typeof import("@reefkv/client/internal") = await load("./src/facade/Kv.ts", "packages/client")
+const { makeKv }: typeof import("@reefkv/client") = await load("./src/facade/Kv.ts", "packages/client")
 
 interface VirtualTime {
   readonly store: { close(): Promise<void> }

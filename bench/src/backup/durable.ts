@@ -1,9 +1,10 @@
 /** `bench backup --only durable`: the price of the option `durable`, with MinIO behind a proxy that adds 20 ms. */
 import { join } from "node:path"
-import { openArchive } from "@reefkv/archive/internal"
-import { minioPath, startMinio, startProxy } from "@reefkv/archive/internal/testing"
+import { openArchive } from "@reefkv/backup"
 import { Effect } from "effect"
 import { collection, type Database, type OpenOptions, open, unchecked } from "reefkv"
+import { minioPath, startMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
+import { startProxy } from "../../../packages/backup/src/archive/testing/proxy.ts"
 import { median } from "../cluster/closedLoop.ts"
 import type { Cell } from "../report.ts"
 

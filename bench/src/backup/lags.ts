@@ -1,8 +1,7 @@
 /** The lag of a continuous backup in a folder, from the times at which its files appeared. */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
-import { makeFolderArchive } from "@reefkv/archive/internal"
-import { logName, readLogObject } from "@reefkv/backup/internal"
+import { logName, makeFolderArchive, readLogObject } from "@reefkv/backup"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -3,7 +3,7 @@
  * run. The measurements are interleaved (A B C A B C …), so that other load on the machine affects all systems equally. Shows
  * medians and the ratio of each ReefKV cluster to etcd.
  */
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { memoryOf } from "../process/procfs.ts"
 import { seedDefault } from "../process/seeded.ts"
 import { type Environment, environment, environmentLine, table, writeJson } from "../report.ts"

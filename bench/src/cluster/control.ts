@@ -1,5 +1,5 @@
 /** Requests to the scheduler and the stores that are not part of a measurement: finding the regions and splitting them. */
-import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
+import { type GrpcChannel, makeGrpcChannel } from "@reefkv/rpc"
 import { compareBytes, type KeyMode, kvrpcpb, type metapb, pdpb, services, toRegionKey } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { until } from "../process/child.ts"

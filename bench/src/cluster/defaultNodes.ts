@@ -27,7 +27,7 @@ const leaderOf = async (address: string): Promise<string | undefined> => {
 /** A checkout from before the command `reefkv node` runs a scheduler and three stores instead. */
 export const startDefaultNodes = async (options: DefaultNodesOptions): Promise<DefaultCluster> => {
   const { directory, engine, root = ownRoot } = options
-  if (!existsSync(join(root, "packages/process/src/node"))) return startReef({ ...options, stores: nodes })
+  if (!existsSync(join(root, "packages/node/src/node"))) return startReef({ ...options, stores: nodes })
   const hasFiles = await keepsFiles(engine)
   const peers: Array<string> = []
   while (peers.length < nodes) peers.push(`127.0.0.1:${await freePort()}`)

@@ -1,7 +1,7 @@
 /** A scheduler and stores of ReefKV as real processes, started with the normal commands. */
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { loadEngine } from "@reefkv/process"
+import { loadEngine } from "@reefkv/node"
 import { Effect } from "effect"
 import { type Child, spawnChild, until } from "../process/child.ts"
 import { type Control, openControl, type Route, settleTimeoutMs } from "./control.ts"

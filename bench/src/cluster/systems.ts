@@ -3,7 +3,7 @@
  * each engine is measured twice, with this version of the project and with that of another checkout.
  */
 import { join, resolve } from "node:path"
-import { engineKinds } from "@reefkv/config"
+import { engineKinds } from "@reefkv/engine"
 import { temporaryDirectory } from "../process/temporaryDirectory.ts"
 import { startDefaultNodes } from "./defaultNodes.ts"
 import { etcdVersion, startEtcd } from "./etcd.ts"

@@ -1,5 +1,5 @@
 /** TiKV as a system of the benchmarks. The launcher of `conformance tikv` starts it, and has its settings. */
-import { TikvCluster, whyNoTikv } from "../../../conformance/tikv/TikvCluster.ts"
+import { TikvCluster, whyNoTikv } from "../../../tests/conformance/tikv/TikvCluster.ts"
 import type { Servers } from "./Servers.ts"
 
 export const tikvName = "tikv"

@@ -20,7 +20,7 @@ export const buildPackage = async (target: string, root = ownRoot): Promise<stri
   const sqlite = dirname(Bun.resolveSync("better-sqlite3/package.json", join(packages, "engine-sqlite")))
   await mkdir(join(target, "node_modules"))
   await symlink(sqlite, join(target, "node_modules/better-sqlite3"))
-  const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(ownRoot, "packages/disk")))
+  const locks = dirname(Bun.resolveSync("fs-native-extensions/package", join(ownRoot, "packages/base")))
   await symlink(locks, join(target, "node_modules/fs-native-extensions"))
   await mkdir(join(target, "node_modules/@harperfast"))
   const rocksdb = "node_modules/@harperfast/rocksdb-js"

@@ -10,7 +10,7 @@
 import { mkdir, mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { median } from "../cluster/closedLoop.ts"
 import { otherName } from "../cluster/systems.ts"
 import { versionTable } from "../cluster/versions.ts"

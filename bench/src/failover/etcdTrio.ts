@@ -2,7 +2,7 @@
  * Three processes of etcd, and the client that gives it the shortest pause: it calls a member that stays up, and sends a put
  * again after a short time, because etcd drops one that was forwarded to a dead leader.
  */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect, Exit, Schedule, Scope } from "effect"
 import { settleTimeoutMs } from "../cluster/control.ts"

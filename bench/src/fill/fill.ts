@@ -3,7 +3,7 @@
  * systems run one after the other, each without a pause: in a pause an engine could finish work that it had put off, and the next
  * tenth would look too fast.
  */
-import { counted, messageOf } from "@reefkv/wire/internal"
+import { counted, messageOf } from "@reefkv/wire"
 import { etcdVersion } from "../cluster/etcd.ts"
 import type { ClusterRow } from "../cluster/interleaved.ts"
 import { type Entrant, entrantsOf, etcdName, type SystemName, systemNames, withTargets } from "../cluster/systems.ts"

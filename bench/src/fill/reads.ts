@@ -1,5 +1,5 @@
 /** Single gets of a system that `bench fill` has filled: of a few keys, which its caches hold, and of all keys. */
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { closedLoop } from "../cluster/closedLoop.ts"
 import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"
 import type { Target } from "../cluster/Target.ts"

@@ -8,9 +8,9 @@ import {
   type KeyRange,
   RaftLog,
   type RaftLogService,
+  verifyRows,
   WriteBatch
 } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
 import { Clock, Context, Effect, Exit, Layer, Scope } from "effect"
 import { splitCheck } from "../../../packages/core/src/raftstore/workers/splitCheck.ts"
 import { keyOf, randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict"
 import { makeKeyCodec, metapb } from "@reefkv/wire"
+import { RegionCache } from "../../../packages/client/src/routing/RegionCache.ts"
 import { RegionMap } from "../../../packages/core/src/raftstore/state/regionMap.ts"
-import { RegionCache } from "../../../packages/network-client/src/routing/RegionCache.ts"
 import { unreportedRegion } from "../../../packages/scheduler/src/cluster/RegionInfo.ts"
 import { RegionTree } from "../../../packages/scheduler/src/cluster/RegionTree.ts"
 import { keyOf, seedDefault, seededRandom } from "../process/seeded.ts"

@@ -9,7 +9,7 @@ import {
   RawNode,
   type Snapshot,
   type Storage
-} from "@reefkv/core/raft"
+} from "@reefkv/core"
 import { randomBytes, seedDefault, seededRandom } from "../process/seeded.ts"
 import { sized } from "../tiny.ts"
 import { keep, type Micro, type Suite } from "./Suite.ts"

@@ -1,6 +1,6 @@
 /** The program of a process that serves one `Runner` to `startRunner`. */
 
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { makeRunner, type Runner, type RunnerOptions } from "./Runner.ts"
 
 export interface Request {

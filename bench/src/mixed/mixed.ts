@@ -2,7 +2,7 @@
  * `bench mixed`: YCSB's workloads on three servers of each system, in alternating rounds. The light client sends the requests,
  * because YCSB's own clients would use more CPU time than the servers.
  */
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { closedLoop } from "../cluster/closedLoop.ts"
 import { etcdVersion } from "../cluster/etcd.ts"
 import { type ClusterRow, interleaved, ratioToEtcd } from "../cluster/interleaved.ts"

@@ -3,7 +3,7 @@
  * the other benchmarks' loops, it keeps the errors and the longest wait, because they are the results here.
  */
 import { KvError } from "@reefkv/client"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 
 export interface LoadShape {
   readonly callers: number

@@ -1,6 +1,6 @@
 /** Starts the processes of a benchmark, waits until they are ready, and stops all of them at the end. */
 import { createServer } from "node:net"
-import { commandOf } from "../../../packages/process/src/testing/commandOf.ts"
+import { commandOf } from "../../../packages/node/src/testing/commandOf.ts"
 
 const startTimeoutMs = 120_000
 const stopTimeoutMs = 8_000

@@ -5,7 +5,7 @@
  */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses, type RealProcess } from "@reefkv/process/testing"
+import { freeAddresses, type RealProcess } from "@reefkv/node/testing"
 import { connect } from "reefkv"
 import { z } from "zod"
 import { until } from "../process/child.ts"

@@ -1,6 +1,6 @@
 /** Starts program.ts, and reads its reports. */
 import { join } from "node:path"
-import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import type { Report, Task } from "./program.ts"
 
 export const startProgram = (task: Task): RealProcess =>

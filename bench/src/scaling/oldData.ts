@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/embedded/internal"
+import { open as openBytes } from "@reefkv/embedded"
 import { collection, open, queue, unchecked } from "reefkv"
 import { sized } from "../tiny.ts"
 import { type Comparison, cpuMsOf } from "./Comparison.ts"

@@ -13,7 +13,7 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { median } from "../cluster/closedLoop.ts"
 import type { DefaultCluster } from "../cluster/defaultNodes.ts"
 import { interleaved } from "../cluster/interleaved.ts"

@@ -6,7 +6,7 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { closedLoop, type LoadResult, median } from "../cluster/closedLoop.ts"
 import { openControl, settleTimeoutMs } from "../cluster/control.ts"
 import { keepRegions } from "../cluster/keepRegions.ts"

@@ -10,7 +10,7 @@
 import { readdirSync, statSync } from "node:fs"
 import { mkdtemp } from "node:fs/promises"
 import { join } from "node:path"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { startDefaultNodes } from "../cluster/defaultNodes.ts"
 import { etcdVersion, planEtcd } from "../cluster/etcd.ts"
 import { ownRoot } from "../cluster/reefkv.ts"

@@ -13,7 +13,7 @@ import {
   type Reply,
   type Sink,
   unary
-} from "@reefkv/grpc"
+} from "@reefkv/rpc"
 import {
   compareBytes,
   EMPTY,
@@ -30,7 +30,7 @@ import {
   type tikvpb
 } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { freePort } from "../../process/src/testing/freeAddresses.ts"
+import { freePort } from "../../node/src/testing/freeAddresses.ts"
 
 /** Like the ids of a real PD: with the top bit set, and odd, so that a JavaScript number cannot hold it. */
 export const CLUSTER_ID = 0xd00d_0000_0000_7001n

@@ -13,7 +13,7 @@ import {
 } from "@reefkv/server"
 import type { ApiVersion, ClusterId } from "@reefkv/wire"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import { turn } from "../../network-client/test/clock.ts"
+import { turn } from "./clock.ts"
 
 const quick: StoreConfig = {
   ...defaultStoreConfig,

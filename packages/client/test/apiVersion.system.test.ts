@@ -2,8 +2,11 @@
 import { expect, test } from "bun:test"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { withVersionAdvice } from "../../network-client/src/keyForm/refusals.ts"
-import { type ConnectOptions, connect, type Kv, readApiVersion, toText } from "../src/index.ts"
+import { readApiVersion } from "../src/clients/overNetwork.ts"
+import { toText } from "../src/contract/Bytes.ts"
+import { type ConnectOptions, connect } from "../src/facade/connect.ts"
+import type { Kv } from "../src/facade/Kv.ts"
+import { withVersionAdvice } from "../src/keyForm/refusals.ts"
 import { makeRealCluster, makeRealScheduler, type RealCluster, startRealStore, untilRegions } from "./RealCluster.ts"
 
 const start = async <A extends { address: string }, E>(make: Effect.Effect<A, E, Scope.Scope>) => {

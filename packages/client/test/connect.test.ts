@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Exit, Scope } from "effect"
-import { type FakeCluster, makeFakeCluster } from "../../network-client/test/FakeCluster.ts"
-import { connect, type Kv } from "../src/index.ts"
+import { connect } from "../src/facade/connect.ts"
+import type { Kv } from "../src/facade/Kv.ts"
+import { type FakeCluster, makeFakeCluster } from "./FakeCluster.ts"
 import { kvSuite } from "./kvSuite.ts"
 
 const startCluster = async () => {

@@ -1,6 +1,6 @@
 /** A cluster that was given no API version: raw keys and transactions together, for our client and for those of TiKV. */
 import { expect, test } from "bun:test"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import {
   encodeMemcomparable,
   hasRoundBounds,
@@ -13,7 +13,9 @@ import {
   services
 } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { connect, readApiVersion, toText } from "../src/index.ts"
+import { readApiVersion } from "../src/clients/overNetwork.ts"
+import { toText } from "../src/contract/Bytes.ts"
+import { connect } from "../src/facade/connect.ts"
 import { makeRealCluster, startRealStore, untilRegions } from "./RealCluster.ts"
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text, "latin1"))

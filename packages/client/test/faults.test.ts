@@ -1,6 +1,6 @@
 /** Single faults between client and cluster, and the result that the caller must get. */
 import { describe, expect, test } from "bun:test"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { errorpb, metapb, regionError } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { TestClock } from "effect/testing"

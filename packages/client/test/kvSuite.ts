@@ -1,8 +1,9 @@
 /** The contract of Kv, tested for every implementation. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect } from "effect"
-import { bytes } from "../../network-client/test/FakeCluster.ts"
-import { type Kv, KvError } from "../src/index.ts"
+import { KvError } from "../src/contract/KvError.ts"
+import type { Kv } from "../src/facade/Kv.ts"
+import { bytes } from "./FakeCluster.ts"
 
 export interface Opened {
   readonly kv: Kv

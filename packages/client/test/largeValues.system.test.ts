@@ -1,7 +1,8 @@
 /** Scans and batch gets of large values, on stores that limit a page by its bytes and on stores that do not. */
 import { expect, test } from "bun:test"
 import { replyBytes } from "@reefkv/wire"
-import { connect, toText } from "../src/index.ts"
+import { toText } from "../src/contract/Bytes.ts"
+import { connect } from "../src/facade/connect.ts"
 import type { Behaviour } from "./tikv/Behaviour.ts"
 import { startTikv } from "./tikv/startTikv.ts"
 

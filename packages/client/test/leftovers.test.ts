@@ -3,7 +3,7 @@
  * store.
  */
 import { expect, test } from "bun:test"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { regionError } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"

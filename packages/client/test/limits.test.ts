@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { Effect, Exit, Scope } from "effect"
 import { open } from "../../embedded/src/clients/open.ts"
-import { makeFakeCluster } from "../../network-client/test/FakeCluster.ts"
-import { connect, type Kv } from "../src/index.ts"
+import { connect } from "../src/facade/connect.ts"
+import type { Kv } from "../src/facade/Kv.ts"
+import { makeFakeCluster } from "./FakeCluster.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const mib = 1024 * 1024

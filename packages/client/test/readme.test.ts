@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
-import { scaled } from "../../process/src/testing/deadlines.ts"
+import { scaled } from "../../node/src/testing/deadlines.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 const readme = readFileSync(join(import.meta.dir, "../README.md"), "utf8")

@@ -1,9 +1,9 @@
 /** A program that ends after a commit leaves no locks. */
 import { expect, test } from "bun:test"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { kvrpcpb, services, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
-import { connect } from "../src/index.ts"
+import { connect } from "../src/facade/connect.ts"
 import { makeRealCluster } from "./RealCluster.ts"
 
 for (const [name, end] of [

@@ -1,7 +1,7 @@
 /** What serializable transactions promise, tested for every implementation of Kv. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Stream } from "effect"
-import { readSetBounds } from "../src/internal/index.ts"
+import { readSetBounds } from "../src/txn/reads/ReadSet.ts"
 import type { Opened } from "./kvSuite.ts"
 
 const serializable = { isolation: "serializable" } as const

@@ -1,7 +1,9 @@
 /** What transactions promise, tested for every implementation of Kv. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { bytes } from "../../network-client/test/FakeCluster.ts"
-import { type Kv, KvError, toText } from "../src/index.ts"
+import { toText } from "../src/contract/Bytes.ts"
+import { KvError } from "../src/contract/KvError.ts"
+import type { Kv } from "../src/facade/Kv.ts"
+import { bytes } from "./FakeCluster.ts"
 import type { Opened } from "./kvSuite.ts"
 
 export const txnSuite = (name: string, open: () => Promise<Opened>): void => {

@@ -1,6 +1,9 @@
 /** What watches promise, tested for every implementation of Kv. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { type Change, type Kv, KvError, toText, type WatchOptions } from "../src/index.ts"
+import { toText } from "../src/contract/Bytes.ts"
+import { KvError } from "../src/contract/KvError.ts"
+import type { Change, WatchOptions } from "../src/contract/options.ts"
+import type { Kv } from "../src/facade/Kv.ts"
 import type { Opened } from "./kvSuite.ts"
 
 const shown = ({ key, type, value }: Change): string =>

@@ -3,7 +3,7 @@
  * The process exits with 3 if the reason is `unavailable`, otherwise with `exitCode`, which defaults to 1.
  */
 
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
 
 export class CtlError extends Schema.TaggedError<CtlError>()("CtlError", {

@@ -3,9 +3,9 @@
  * validated against schemas, so that an unexpected format gives a clear error. Error messages from the server are shown
  * unchanged.
  */
-import { connectionProblem, Security, tokenFlagNeedsTls } from "@reefkv/grpc"
+import { connectionProblem, Security, tokenFlagNeedsTls } from "@reefkv/rpc"
 import type { ApiVersion } from "@reefkv/wire"
-import { hasTiflashLabel, isUnknownPath } from "@reefkv/wire/internal"
+import { hasTiflashLabel, isUnknownPath } from "@reefkv/wire"
 import { Effect, Inspectable, Option, Predicate, Schema } from "effect"
 import { HttpBody, HttpClient, HttpClientRequest } from "effect/http"
 import { CtlError } from "./CtlError.ts"

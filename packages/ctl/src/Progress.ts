@@ -2,7 +2,7 @@
  * A progress bar on standard error, so that standard output has only the result. On a terminal it is redrawn in place;
  * otherwise a line is printed for each tenth.
  */
-import { progressBar } from "@reefkv/process"
+import { progressBar } from "@reefkv/node"
 
 const steps = 10
 const frameMs = 100

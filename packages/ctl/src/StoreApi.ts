@@ -1,5 +1,5 @@
 /** Reads from the status ports of stores and validates the responses against schemas. */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { Effect, Schema } from "effect"
 import { HttpClient } from "effect/http"
 import { CtlError } from "./CtlError.ts"

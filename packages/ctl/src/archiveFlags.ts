@@ -1,6 +1,6 @@
 /** The flags of all commands that read or write a backup: the encryption keys and the S3 server. */
 
-import { textFlag } from "@reefkv/process/internal"
+import { textFlag } from "@reefkv/node"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { withCtlErrors } from "./backup/withCtlErrors.ts"

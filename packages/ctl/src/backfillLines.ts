@@ -1,6 +1,6 @@
 /** Describes the unfinished backfills, for `status` and `collections`. */
-import { plural } from "@reefkv/backup/internal/data"
-import type { Backfill } from "@reefkv/format/internal/browse"
+import { plural } from "@reefkv/backup"
+import type { Backfill } from "@reefkv/database"
 import { terminalLine } from "@reefkv/wire"
 
 export type NamedBackfill = Backfill & { readonly collection: string }

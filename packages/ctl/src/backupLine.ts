@@ -1,4 +1,4 @@
-import { type BackupReport, lagText, writerNote } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, lagText, writerNote } from "@reefkv/wire"
 
 /** Includes milliseconds, so that `ctl restore --at` accepts the printed start and end of a restorable period. */
 const timeText = (ms: number): string => new Date(ms).toISOString()

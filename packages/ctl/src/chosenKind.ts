@@ -1,6 +1,6 @@
 /** Decides whether `export` and `import` use raw keys or transactional keys. */
 
-import type { ClusterData, Kind, KindData } from "@reefkv/backup/internal/data"
+import type { ClusterData, Kind, KindData } from "@reefkv/backup"
 import { EMPTY } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 import { CtlError } from "./CtlError.ts"

@@ -1,6 +1,6 @@
 /** The part of `status` that says how much expiry, GC and the return of disk space still have to do. */
-import { bytesText, plural } from "@reefkv/backup/internal/data"
-import { expiredCountMax } from "@reefkv/format/internal/browse"
+import { bytesText, plural } from "@reefkv/backup"
+import { expiredCountMax } from "@reefkv/database"
 import type { pdpb } from "@reefkv/wire"
 import type { ClusterHealth } from "./pdFormats.ts"
 

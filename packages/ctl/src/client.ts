@@ -1,7 +1,6 @@
 /** Opens the clients for the cluster at `--pd` or the directory at `--data`. They are closed when the command ends. */
 
-import { type Clients, makeNetworkClient } from "@reefkv/client"
-import { guardRestores } from "@reefkv/client/internal"
+import { type Clients, guardRestores, makeNetworkClient } from "@reefkv/client"
 import type { ApiVersion } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"

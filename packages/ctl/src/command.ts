@@ -1,6 +1,7 @@
 /** All commands of the tool. */
 
-import { Shell, version } from "@reefkv/process"
+import { Shell } from "@reefkv/node"
+import { version } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"

@@ -1,6 +1,6 @@
 /** Asks the user a yes/no question on the terminal. */
 import { createInterface } from "node:readline"
-import { Shell } from "@reefkv/process"
+import { Shell } from "@reefkv/node"
 import { Effect } from "effect"
 
 /**

@@ -1,7 +1,7 @@
 /** The embedded store that `--data` names. A program may have it open at the same time. */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { makeToolClient } from "@reefkv/embedded/internal"
+import { makeToolClient } from "@reefkv/embedded"
 import { Effect } from "effect"
 import { CtlError } from "./CtlError.ts"
 

@@ -1,6 +1,6 @@
 /** The disk space of stores, from the sizes in the scheduler's list of stores. */
-import { bytesText } from "@reefkv/backup/internal/data"
-import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { bytesText } from "@reefkv/backup"
+import { parseSize } from "@reefkv/wire/parseSize"
 
 /**
  * Parses a size from PD and rounds it to whole bytes. PD prints four digits, such as `66.16GiB`, which can give a

@@ -4,7 +4,7 @@
  * keys.
  */
 
-import { isOfTransaction } from "@reefkv/backup/internal/data"
+import { isOfTransaction } from "@reefkv/backup"
 import type { Entry, KvError, ScanOptions } from "@reefkv/client"
 import { Effect, Stream } from "effect"
 import { findApiVersion } from "./apiVersion.ts"

@@ -1,8 +1,7 @@
 /** Converts keys and values between the command line and bytes. A value has no escapes: it is stored as given. */
 
-import { textFlag } from "@reefkv/process/internal"
-import { fullBoundText, keyText, parseKeyText, printable, textIfUtf8, WireError } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import { textFlag } from "@reefkv/node"
+import { fullBoundText, keyText, messageOf, parseKeyText, printable, textIfUtf8, WireError } from "@reefkv/wire"
 import { Argument, Flag } from "effect/cli"
 
 /** Throws an Error with a message for the user. */

@@ -1,4 +1,4 @@
-import { noteToolWrite } from "@reefkv/process/internal"
+import { noteToolWrite } from "@reefkv/node"
 import { Effect, Option } from "effect"
 import { root } from "./root.ts"
 

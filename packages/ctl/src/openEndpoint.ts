@@ -1,7 +1,7 @@
 /** Opens the data of the cluster at `--pd` or of the directory at `--data`. */
 
-import type { BackupEndpoint } from "@reefkv/backup/internal"
-import { connectData } from "@reefkv/backup/internal/data"
+import type { BackupEndpoint } from "@reefkv/backup"
+import { connectData } from "@reefkv/backup"
 import { Effect, Option } from "effect"
 import { refuseHalfRestored } from "./client.ts"
 import { openDirectory } from "./directory.ts"
@@ -10,7 +10,7 @@ import { pdApi, root } from "./root.ts"
 import { keyForm } from "./txnKeys.ts"
 
 /** The backup package, imported lazily so that only the commands that need it load it. */
-export const backups = Effect.promise(() => import("@reefkv/backup/internal"))
+export const backups = Effect.promise(() => import("@reefkv/backup"))
 
 const clusterAddress = Effect.gen(function* () {
   return { endpoints: addressesIn((yield* root).pd), form: yield* keyForm }

@@ -1,4 +1,4 @@
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import { confStateOf, isQuorum } from "@reefkv/core"
 import { metapb } from "@reefkv/wire"
 import type { PdRegion } from "./pdFormats.ts"
 

@@ -1,6 +1,7 @@
 /** Formats the lines in which `status` and `queues` describe queues. */
-import { shown } from "@reefkv/format"
-import type { Count, QueueFailures, QueueOverview } from "@reefkv/format/internal/browse"
+
+import type { Count, QueueFailures, QueueOverview } from "@reefkv/database"
+import { shown } from "@reefkv/database"
 import { terminalLine } from "@reefkv/wire"
 
 /** A queue is reported as stuck if its oldest message has waited at least this long. */

@@ -1,7 +1,7 @@
 /** The root command, with the flags and helpers that all commands share. */
 
-import { expandHome, Shell } from "@reefkv/process"
-import { textFlag } from "@reefkv/process/internal"
+import { expandHome } from "@reefkv/base"
+import { Shell, textFlag } from "@reefkv/node"
 import { terminalJson, terminalText } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"

@@ -2,7 +2,7 @@
  * PD saves the time of a store's last heartbeat only every five minutes. So a new leader of PD reports running stores as
  * "Disconnected" until their next heartbeat, and `ctl` asks such a store itself before it calls the store silent.
  */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { health, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { PdStore } from "./pdFormats.ts"

@@ -1,6 +1,6 @@
 /** The store through which commands read and write rows. */
-import type { Store } from "@reefkv/client/facade"
-import { makeKv, ownTransaction } from "@reefkv/client/internal"
+import type { Store } from "@reefkv/client"
+import { makeKv, ownTransaction } from "@reefkv/client"
 
 /**
  * Its transactions use snapshot isolation. They write or lock each key on which they depend, and must not compete with

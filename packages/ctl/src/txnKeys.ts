@@ -2,7 +2,7 @@
  * Finds the API version and the keyspace, which determine how keys are encoded in requests and in region boundaries.
  */
 
-import type { KeyForm } from "@reefkv/backup/internal/data"
+import type { KeyForm } from "@reefkv/backup"
 import { type KeyCodec, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { findApiVersion } from "./apiVersion.ts"

@@ -1,6 +1,6 @@
 /** Chooses the default kind of keys, raw or transactional, for a command in a dual cluster. */
 
-import type { Kind } from "@reefkv/backup/internal/data"
+import type { Kind } from "@reefkv/backup"
 import type { Clients, KvError } from "@reefkv/client"
 import { Effect, Stream } from "effect"
 import { clientsOf } from "./client.ts"

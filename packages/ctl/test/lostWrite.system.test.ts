@@ -4,11 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { open } from "@reefkv/embedded/internal"
-import { Engine, WriteBatch } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
-import { layerStoppedStore } from "@reefkv/process"
-import { awaitCondition, awaitReplicated, startCluster, storeEvents } from "@reefkv/process/testing"
+import { open } from "@reefkv/embedded"
+import { Engine, verifyRows, WriteBatch } from "@reefkv/engine"
+import { layerStoppedStore } from "@reefkv/node"
+import { awaitCondition, awaitReplicated, startCluster, storeEvents } from "@reefkv/node/testing"
 import { Effect } from "effect"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-lost-write-"))

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { makeNetworkClient } from "@reefkv/client"
 import { Effect, Exit, Scope } from "effect"
-import { freePort } from "../../process/src/testing/freeAddresses.ts"
+import { freePort } from "../../node/src/testing/freeAddresses.ts"
 import { startClusterIn } from "./support/cluster.ts"
 import { outputAt, runAt } from "./support/runCtl.ts"
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, commandOf } from "@reefkv/process/testing"
+import { awaitCondition, commandOf } from "@reefkv/node/testing"
 import { Effect, Exit, Scope } from "effect"
 import { startClusterIn } from "./support/cluster.ts"
 import { runAt } from "./support/runCtl.ts"

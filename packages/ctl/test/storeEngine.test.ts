@@ -1,7 +1,7 @@
 /** What `stores`, `store` and `status` show of a store's engine. */
 import { afterAll, expect, test } from "bun:test"
 import { engineFactory, MemoryEngine } from "@reefkv/engine-memory"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import {
   GrpcSchedulerClient,
   SchedulerServer,

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { encodeRow } from "@reefkv/format"
 import { collection, open, unchecked } from "../../reefkv/src/index.ts"
+import { encodeRow } from "../src/format/layout.ts"
 
 const spaced = (bytes: Uint8Array): string =>
   Buffer.from(bytes)

@@ -4,10 +4,10 @@ import { expect } from "bun:test"
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError } from "@reefkv/client"
 import { Effect } from "effect"
 
-export { directoryBytes } from "../../process/src/testing/directoryBytes.ts"
+export { directoryBytes } from "../../node/src/testing/directoryBytes.ts"
 
 /** In memory if possible, because the tools sync many files. Neither `source` nor `target` exists yet. */
 export const scratch = () => {

@@ -5,7 +5,7 @@
  * batches. Engines that were opened before the crash then fail with reason "closed", because a killed process cannot
  * write either. A normal close keeps everything.
  *
- * A crash can leave the same states as with SQLite files (`sim/src/disk/replay.ts` compares them):
+ * A crash can leave the same states as with SQLite files (`tests/sim/src/disk/replay.ts` compares them):
  *
  * - The data has all synced batches and a prefix of the unsynced batches, each of them complete.
  * - The log has every append that returned. Compactions after the last append may be undone.

@@ -3,9 +3,7 @@
  * MemoryDisk keeps the data over a simulated crash or restart.
  */
 
-import { allFamilies, Engine, EngineError, type EngineService } from "@reefkv/engine"
-import { CachedReads } from "@reefkv/engine/cache"
-import { closedError } from "@reefkv/engine/internal"
+import { allFamilies, CachedReads, closedError, Engine, EngineError, type EngineService } from "@reefkv/engine"
 import { Effect, Layer } from "effect"
 import { CorruptibleView } from "./CorruptibleView.ts"
 import { kind } from "./kind.ts"

@@ -7,11 +7,11 @@ import {
   assertAppend,
   assertCompactable,
   assertKept,
+  closedError,
   type EngineError,
   RaftLog,
   type RaftLogService
 } from "@reefkv/engine"
-import { closedError } from "@reefkv/engine/internal"
 import { Effect, Layer } from "effect"
 import { GroupEntries } from "./GroupEntries.ts"
 import type { MemoryDisk } from "./MemoryDisk.ts"

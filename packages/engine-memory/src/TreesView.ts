@@ -1,6 +1,6 @@
 /** Reads of a set of trees: of the engine's latest state, or of a snapshot's clone. */
 import type { ColumnFamily, ReadView, ScanOptions, Visit } from "@reefkv/engine"
-import { compareBytes, type Tree } from "@reefkv/engine/tree"
+import { compareBytes, type Tree } from "@reefkv/engine"
 import type { Trees } from "./trees.ts"
 
 export const noValue = new Uint8Array(0)

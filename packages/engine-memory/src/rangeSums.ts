@@ -1,6 +1,6 @@
 /** The size of a range over several trees, computed from the sums in their nodes instead of a scan. */
 import type { KeyRange, RangeEstimate } from "@reefkv/engine"
-import { compareBytes, type Tree, type TreeSums } from "@reefkv/engine/tree"
+import { compareBytes, type Tree, type TreeSums } from "@reefkv/engine"
 
 const endOf = (range: KeyRange): Uint8Array | undefined => (range.end.length === 0 ? undefined : range.end)
 

@@ -1,6 +1,5 @@
 /** The state of a memory engine: one tree per column family. */
-import { type ColumnFamily, perFamily, type WriteOp } from "@reefkv/engine"
-import { Tree } from "@reefkv/engine/tree"
+import { type ColumnFamily, perFamily, Tree, type WriteOp } from "@reefkv/engine"
 
 export type Trees = Record<ColumnFamily, Tree>
 

@@ -7,7 +7,9 @@ import {
   raftLogConformance
 } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "../src/index.ts"
+import { MemoryDisk } from "../src/MemoryDisk.ts"
+import { makeMemoryEngine } from "../src/MemoryEngine.ts"
+import { makeMemoryRaftLog } from "../src/MemoryRaftLog.ts"
 
 engineConformance("memory", {
   make: Effect.acquireRelease(

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { Engine, RaftLog } from "@reefkv/engine"
 import { failureReason } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { engineFactory } from "../src/index.ts"
+import { engineFactory } from "../src/engineFactory.ts"
 
 const services = Effect.gen(function* () {
   return [(yield* Engine).kind, (yield* RaftLog).groups()]

@@ -3,7 +3,9 @@ import { expect, test } from "bun:test"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { dumpLog, entriesFrom, reasonOf } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog, pendingBatchesMax } from "../src/index.ts"
+import { MemoryDisk, pendingBatchesMax } from "../src/MemoryDisk.ts"
+import { makeMemoryEngine } from "../src/MemoryEngine.ts"
+import { makeMemoryRaftLog } from "../src/MemoryRaftLog.ts"
 
 const numberKey = (n: number) => Uint8Array.of(n >> 8, n & 255)
 const put = (n: number) => new WriteBatch().put("default", numberKey(n), numberKey(n))

@@ -10,7 +10,8 @@ import {
   raftLogConformance
 } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeMemoryEngine, makeMemoryRaftLog } from "../src/index.ts"
+import { makeMemoryEngine } from "../src/MemoryEngine.ts"
+import { makeMemoryRaftLog } from "../src/MemoryRaftLog.ts"
 
 engineConformance("mirror of two memory engines", {
   make: Effect.map(

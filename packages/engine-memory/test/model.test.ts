@@ -1,9 +1,10 @@
 /** The model test of all engines. This engine has no limits to lower. */
 import { test } from "bun:test"
-import { runModel } from "@reefkv/engine/internal/testing"
+import { runModel } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { seedRange } from "../../../scripts/testSeed.ts"
-import { MemoryDisk, makeMemoryEngine } from "../src/index.ts"
+import { MemoryDisk } from "../src/MemoryDisk.ts"
+import { makeMemoryEngine } from "../src/MemoryEngine.ts"
 
 for (const seed of seedRange(20, { fixed: 2 })) {
   test(`the engine agrees with the model (seed ${seed})`, () => {

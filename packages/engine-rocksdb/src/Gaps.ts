@@ -7,10 +7,17 @@
  * Invariant: any row that lies in a gap is also in a memtable, which readers consult first. `onCommitted` shortens the
  * gaps before a memtable is dropped.
  */
-import { allFamilies, type ColumnFamily, type KeyRange, type ScanOptions } from "@reefkv/engine"
-import { restOfScan } from "@reefkv/engine/internal"
-import type { MemTable } from "@reefkv/engine/table"
-import { compareBytes, successor } from "@reefkv/engine/tree"
+
+import type { MemTable } from "@reefkv/engine"
+import {
+  allFamilies,
+  type ColumnFamily,
+  compareBytes,
+  type KeyRange,
+  restOfScan,
+  type ScanOptions,
+  successor
+} from "@reefkv/engine"
 
 /** The maximum number of gaps per family. The least recently used gap is forgotten. */
 const gapsMax = 16

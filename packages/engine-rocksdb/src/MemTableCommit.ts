@@ -8,10 +8,9 @@
  * 3. The memtable's rows, in key order.
  */
 
-import { codeOf } from "@reefkv/disk"
-import { allFamilies } from "@reefkv/engine"
-import type { VersionFilter } from "@reefkv/engine/internal"
-import { deleted, type MemTable } from "@reefkv/engine/table"
+import { codeOf } from "@reefkv/base"
+import type { VersionFilter } from "@reefkv/engine"
+import { allFamilies, deleted, type MemTable } from "@reefkv/engine"
 import { notePut } from "./RangeTombstones.ts"
 import { stageLastBatch } from "./RocksdbJournal.ts"
 import type { Rows, Stage } from "./Rows.ts"

@@ -13,7 +13,7 @@
  * The range tombstones of a family do not overlap, because a new tombstone has the highest number and replaces what it
  * covers. The list of tombstones is immutable, so that each snapshot can keep its own version.
  */
-import { successor } from "@reefkv/engine/tree"
+import { successor } from "@reefkv/engine"
 
 export interface RangeTombstone {
   readonly start: Uint8Array

@@ -10,7 +10,7 @@
  */
 import { statfsSync } from "node:fs"
 import type { EngineError, Reclaim } from "@reefkv/engine"
-import { successor } from "@reefkv/engine/tree"
+import { successor } from "@reefkv/engine"
 import { Effect } from "effect"
 import { blobsOf, fileEndsOf, rowsInFiles } from "./fileFacts.ts"
 import type { Rows } from "./Rows.ts"

@@ -21,25 +21,25 @@
 import { statfsSync } from "node:fs"
 import { join } from "node:path"
 import {
+  BlockPool,
+  CachedReads,
+  closedError,
   type EngineError,
   type EngineService,
-  isBytes,
-  type Reclaim,
-  SizeEstimate,
-  type WriteBatch,
-  type WriteOp
-} from "@reefkv/engine"
-import { CachedReads } from "@reefkv/engine/cache"
-import {
-  closedError,
   type FlushFailure,
   fittingVolume,
+  isBytes,
   LayeredView,
+  MemTable,
+  type Reclaim,
+  SizeEstimate,
   type Syncing,
   sizeSource,
-  VersionFilter
-} from "@reefkv/engine/internal"
-import { BlockPool, MemTable, Writes } from "@reefkv/engine/table"
+  VersionFilter,
+  type WriteBatch,
+  type WriteOp,
+  Writes
+} from "@reefkv/engine"
 import { Effect, Exit, Semaphore } from "effect"
 import type { Binding } from "./binding.ts"
 import { Flusher } from "./Flusher.ts"

@@ -9,10 +9,9 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { isPresent, syncDirectory } from "@reefkv/disk/internal"
-import { damagedFile, type EngineError, type WriteOp } from "@reefkv/engine"
-import { hasJournalMark, setJournalMark } from "@reefkv/engine/internal"
-import type { MemTable } from "@reefkv/engine/table"
+import { isPresent, syncDirectory } from "@reefkv/base"
+import type { MemTable } from "@reefkv/engine"
+import { damagedFile, type EngineError, hasJournalMark, setJournalMark, type WriteOp } from "@reefkv/engine"
 import {
   Journal,
   type JournalMemTable,
@@ -21,7 +20,7 @@ import {
   readJournal,
   readOps,
   removeJournal
-} from "@reefkv/engine-sqlite/internal"
+} from "@reefkv/engine-sqlite"
 import { Effect, Exit, Semaphore } from "effect"
 import { missingBatches, readDurableBatch, writeDurableBatch } from "./durableBatch.ts"
 import type { Rows, Stage } from "./Rows.ts"

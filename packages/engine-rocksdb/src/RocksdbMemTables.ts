@@ -5,9 +5,17 @@
  *
  * After a failed commit, no write is accepted until a retry of the commit has succeeded.
  */
-import { allFamilies, type EngineError, type ReadView, type WriteOp } from "@reefkv/engine"
-import { type FlushFailure, MemTableStack } from "@reefkv/engine/internal"
-import { type BlockPool, MemTable, type Writes } from "@reefkv/engine/table"
+import {
+  allFamilies,
+  type BlockPool,
+  type EngineError,
+  type FlushFailure,
+  MemTable,
+  MemTableStack,
+  type ReadView,
+  type WriteOp,
+  type Writes
+} from "@reefkv/engine"
 import type { Effect } from "effect"
 import type { MemTableCommit } from "./MemTableCommit.ts"
 

@@ -11,7 +11,7 @@ import {
   restOfScan,
   type VersionFilter,
   type VisitCursor
-} from "@reefkv/engine/internal"
+} from "@reefkv/engine"
 import type { Gaps } from "./Gaps.ts"
 import { compare, jumpOver, type RangeTombstones } from "./RangeTombstones.ts"
 import type { Cursor, Pin, Rows } from "./Rows.ts"

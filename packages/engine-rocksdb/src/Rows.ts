@@ -15,7 +15,7 @@
  * read-only transaction, called the reader, which is replaced after each commit. A reused iterator also keeps the block
  * that it has read last from each file.
  */
-import { RowCursor } from "@reefkv/engine/internal"
+import { RowCursor } from "@reefkv/engine"
 import { abortTransaction, resumeWrites } from "./afterFailure.ts"
 import type { Binding } from "./binding.ts"
 import { checkManifest } from "./checkManifest.ts"

@@ -6,7 +6,7 @@
  */
 
 import type { EngineError, ReadView } from "@reefkv/engine"
-import { closedError, LayeredView } from "@reefkv/engine/internal"
+import { closedError, LayeredView } from "@reefkv/engine"
 import { Effect, type Scope } from "effect"
 import type { RocksdbMemTables } from "./RocksdbMemTables.ts"
 import { RocksdbView, type State } from "./RocksdbView.ts"

@@ -4,8 +4,7 @@
  * crash in the middle needs no repair, because each step moves the tombstone's start to the first row that is not
  * swept.
  */
-import { allFamilies, type ColumnFamily } from "@reefkv/engine"
-import { successor } from "@reefkv/engine/tree"
+import { allFamilies, type ColumnFamily, successor } from "@reefkv/engine"
 import type { RangeTombstone, RangeTombstones } from "./RangeTombstones.ts"
 import type { Rows, Stage } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"

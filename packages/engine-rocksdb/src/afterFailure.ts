@@ -1,5 +1,5 @@
 /** Calls that follow a failure of RocksDB. Their own errors must not hide that failure. */
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 import type { Binding } from "./binding.ts"
 
 /**

@@ -3,7 +3,7 @@
  * store opens, and its absence is an error that names the engines that work.
  */
 
-import { messageOf } from "@reefkv/disk/internal"
+import { messageOf } from "@reefkv/base"
 import { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 

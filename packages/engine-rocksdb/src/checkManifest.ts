@@ -6,7 +6,7 @@
 
 import { readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
-import { isPresent } from "@reefkv/disk/internal"
+import { isPresent } from "@reefkv/base"
 import { damagedFile } from "@reefkv/engine"
 import { missingFile } from "./rocksdbError.ts"
 

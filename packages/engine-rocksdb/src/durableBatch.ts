@@ -8,7 +8,7 @@
  */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, ensureFile, isPresent } from "@reefkv/disk/internal"
+import { codeOf, ensureFile, isPresent } from "@reefkv/base"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 
 const durableName = "data.durable"

@@ -6,7 +6,7 @@
  */
 import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs"
 import { join } from "node:path"
-import { syncDirectory, writeWholeFile } from "@reefkv/disk/internal"
+import { syncDirectory, writeWholeFile } from "@reefkv/base"
 
 const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray<number> =>
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)

@@ -2,7 +2,7 @@
  * Supplies the keys in RocksDB's write family to the filter of keys that have versions. New keys are added to the
  * filter by each commit, before RocksDB has them.
  */
-import type { FilterSource } from "@reefkv/engine/internal"
+import type { FilterSource } from "@reefkv/engine"
 import type { Rows } from "./Rows.ts"
 import { spaceOf } from "./spaces.ts"
 

@@ -4,8 +4,7 @@
  */
 import { readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { EngineError } from "@reefkv/engine"
-import { MemTable } from "@reefkv/engine/table"
+import { EngineError, MemTable } from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
 import { endingTypes, endOf, headerBytes, headersIn, readManifest } from "./checkManifest.ts"
 import { readDurableBatch } from "./durableBatch.ts"

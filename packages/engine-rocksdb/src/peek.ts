@@ -1,9 +1,16 @@
 /** Implements `Peek` for a RocksDB directory. RocksDB is opened read-only, and then changes no file. */
 import { join } from "node:path"
-import { checkDirectoryMarker, type EngineError, emptyPeek, type Peek, readDirectoryMarker } from "@reefkv/engine"
-import { LayeredView, peekOfView } from "@reefkv/engine/internal"
-import { MemTable } from "@reefkv/engine/table"
-import { peekSqlite } from "@reefkv/engine-sqlite/internal/embedded"
+import {
+  checkDirectoryMarker,
+  type EngineError,
+  emptyPeek,
+  LayeredView,
+  MemTable,
+  type Peek,
+  peekOfView,
+  readDirectoryMarker
+} from "@reefkv/engine"
+import { peekSqlite } from "@reefkv/engine-sqlite/embedded"
 import { Effect, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"

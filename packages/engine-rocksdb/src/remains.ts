@@ -1,8 +1,8 @@
 /** What can still be read of a damaged RocksDB directory. */
 import { join } from "node:path"
 import type { ColumnFamily } from "@reefkv/engine"
-import { hasJournalMark } from "@reefkv/engine/internal"
-import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite/internal/salvage"
+import { hasJournalMark } from "@reefkv/engine"
+import { batchesAfter, type Finding, type Remains } from "@reefkv/engine-sqlite"
 import type { Binding } from "./binding.ts"
 import { readDurableBatch } from "./durableBatch.ts"
 import { defaults } from "./options.ts"

@@ -4,9 +4,8 @@
  */
 
 import { join } from "node:path"
-import { isSyncError } from "@reefkv/disk"
+import { isShortage, isSyncError } from "@reefkv/base"
 import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
-import { isShortage } from "@reefkv/engine/internal"
 
 const reasons: ReadonlyArray<readonly [words: RegExp, reason: EngineErrorReason]> = [
   // This pattern must come first, because RocksDB reports a full disk as an IO error, and repeats that text in every

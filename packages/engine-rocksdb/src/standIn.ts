@@ -6,7 +6,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
-import { readFileSectors } from "@reefkv/engine-sqlite/internal/salvage"
+import { readFileSectors } from "@reefkv/engine-sqlite"
 import { useEarlierManifest } from "./earlierManifest.ts"
 import { manifestOf } from "./manifestOf.ts"
 import { isLostData } from "./rocksdbError.ts"

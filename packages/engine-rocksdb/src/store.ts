@@ -12,10 +12,11 @@ import {
   RaftLog,
   type RaftLogService,
   type Reclaim,
-  reclaimSpace
+  reclaimSpace,
+  reportFailedSync,
+  type Syncing
 } from "@reefkv/engine"
-import { reportFailedSync, type Syncing } from "@reefkv/engine/internal"
-import { makeSqliteRaftLog } from "@reefkv/engine-sqlite/internal/embedded"
+import { makeSqliteRaftLog } from "@reefkv/engine-sqlite/embedded"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { loadBinding } from "./binding.ts"
 import { kind } from "./kind.ts"

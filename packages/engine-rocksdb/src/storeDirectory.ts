@@ -23,9 +23,14 @@ import {
   refuseForeignLinks,
   syncDirectory,
   writeWholeFile
-} from "@reefkv/disk/internal"
-import { checkDirectoryMarker, EngineError, readDirectoryMarker, writeDirectoryMarker } from "@reefkv/engine"
-import { canLockMarker } from "@reefkv/engine/internal"
+} from "@reefkv/base"
+import {
+  canLockMarker,
+  checkDirectoryMarker,
+  EngineError,
+  readDirectoryMarker,
+  writeDirectoryMarker
+} from "@reefkv/engine"
 import type { Binding } from "./binding.ts"
 import { removeDurableBatch } from "./durableBatch.ts"
 import { useEarlierManifest } from "./earlierManifest.ts"

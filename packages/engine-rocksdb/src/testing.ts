@@ -1,9 +1,9 @@
 /** Tiny limits, with which a few kilobytes of data reach every kind of commit, sweep, journal switch and compaction. */
-import { overrideLimits, pick, type Random } from "@reefkv/engine/internal/testing"
-import { commitLimits } from "../MemTableCommit.ts"
-import type { RocksdbOptions } from "../options.ts"
-import { passLimits } from "../Reclaimer.ts"
-import { sweepLimits } from "../Sweeper.ts"
+import { overrideLimits, pick, type Random } from "@reefkv/engine/testing"
+import { commitLimits } from "./MemTableCommit.ts"
+import type { RocksdbOptions } from "./options.ts"
+import { passLimits } from "./Reclaimer.ts"
+import { sweepLimits } from "./Sweeper.ts"
 
 export const tinyRocksdbOptions = (random: Random): Omit<RocksdbOptions, "directory"> => ({
   tableBytes: pick(random, [1, 500, 20_000]),

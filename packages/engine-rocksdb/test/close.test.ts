@@ -5,8 +5,9 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
+import { loadBinding } from "../src/binding.ts"
 import { closeDatabase } from "../src/closeDatabase.ts"
-import { loadBinding, openRocksdbEngine } from "../src/index.ts"
+import { openRocksdbEngine } from "../src/RocksdbEngine.ts"
 import { temporaryDirectory } from "./temporary.ts"
 
 /** The first `closes` closes leave RocksDB open without a handle. A hidden handle stands for the thread's reference. */

@@ -3,7 +3,7 @@
 import { engineConformance, makeMirrorEngine, raftLogConformance } from "@reefkv/engine/testing"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Effect } from "effect"
-import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
+import { makeRocksdbEngine, makeRocksdbStore } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const engine = Effect.flatMap(newPath, (directory) => makeRocksdbEngine({ directory }))

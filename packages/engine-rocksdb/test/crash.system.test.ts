@@ -14,7 +14,7 @@ import {
   runScoped
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
-import { makeRocksdbStore, type RocksdbStore } from "../src/index.ts"
+import { makeRocksdbStore, type RocksdbStore } from "../src/store.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 const makeCrashStore = Effect.fnUntraced(function* (writeBufferBytes: number) {

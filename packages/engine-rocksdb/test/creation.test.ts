@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeRocksdbStore } from "../src/index.ts"
+import { makeRocksdbStore } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 test.each([

@@ -12,7 +12,7 @@ import { bytes, everything, runScoped } from "@reefkv/engine/testing"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Cause, Effect, Exit } from "effect"
 import { seedOr } from "../../../scripts/testSeed.ts"
-import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
+import { makeRocksdbEngine, makeRocksdbStore } from "../src/store.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -6,10 +6,11 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
+import { loadBinding } from "../src/binding.ts"
 import { useEarlierManifest } from "../src/earlierManifest.ts"
-import { loadBinding, makeRocksdbStore } from "../src/index.ts"
 import { peekRocksdb } from "../src/peek.ts"
 import { rocksdbRemains } from "../src/remains.ts"
+import { makeRocksdbStore } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const withoutManifest = Effect.gen(function* () {

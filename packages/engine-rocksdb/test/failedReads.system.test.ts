@@ -6,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 import { seedOr } from "../../../scripts/testSeed.ts"
-import { scaled } from "../../process/src/testing/deadlines.ts"
+import { scaled } from "../../node/src/testing/deadlines.ts"
 
 const rounds = 8
 const timeoutMs = scaled(60_000)

@@ -4,12 +4,11 @@
  */
 import { renameSync } from "node:fs"
 import { join } from "node:path"
-import { EngineError, WriteBatch } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { EngineError, verifyRows, WriteBatch } from "@reefkv/engine"
 import { copyRunningStore } from "@reefkv/engine/testing"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Cause, Effect, Exit, Logger } from "effect"
-import { makeRocksdbStore } from "../src/index.ts"
+import { makeRocksdbStore } from "../src/store.ts"
 
 const [kind, root, rounds] = process.argv.slice(2)
 const failing = join(root, "failing")

@@ -4,7 +4,7 @@
  */
 import { WriteBatch } from "@reefkv/engine"
 import { Effect } from "effect"
-import { makeRocksdbStore } from "../src/index.ts"
+import { makeRocksdbStore } from "../src/store.ts"
 
 const [directory] = process.argv.slice(2)
 if (directory === undefined) throw new Error("usage: killedStore <directory>")

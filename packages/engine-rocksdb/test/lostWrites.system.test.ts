@@ -6,8 +6,8 @@ import { EngineError, WriteBatch } from "@reefkv/engine"
 import { dumpView, runScoped } from "@reefkv/engine/testing"
 import { Cause, Effect, Exit } from "effect"
 import { loadBinding } from "../src/binding.ts"
-import { makeRocksdbEngine } from "../src/index.ts"
 import { rocksdbRemains } from "../src/remains.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const blockBytes = 4_096

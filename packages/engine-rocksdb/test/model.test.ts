@@ -1,11 +1,10 @@
 /** The model test with tiny limits. `REEFKV_SEEDS` sets the number of seeds. */
 import { test } from "bun:test"
-import { openFilesIn, runModel } from "@reefkv/engine/internal/testing"
-import { runScoped } from "@reefkv/engine/testing"
+import { openFilesIn, runModel, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { seedRange } from "../../../scripts/testSeed.ts"
-import { makeRocksdbEngine } from "../src/index.ts"
-import { lowerRocksdbLimits, tinyRocksdbOptions } from "../src/internal/testing.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
+import { lowerRocksdbLimits, tinyRocksdbOptions } from "../src/testing.ts"
 import { newPath } from "./temporary.ts"
 
 for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 100), { fixed: 8 })) {

@@ -4,10 +4,11 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
+import { loadBinding } from "../src/binding.ts"
 import { writeDurableBatch } from "../src/durableBatch.ts"
-import { loadBinding, makeRocksdbEngine } from "../src/index.ts"
 import { manifestOf } from "../src/manifestOf.ts"
 import { refuseOutdatedManifest } from "../src/outdatedManifest.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 test("an open that is refused for an outdated MANIFEST deletes no table", () =>

@@ -16,8 +16,8 @@ import {
 import { Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
 import { loadBinding } from "../src/binding.ts"
-import { makeRocksdbEngine } from "../src/index.ts"
 import { Rows } from "../src/Rows.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { readTombstones } from "../src/tombstoneRecords.ts"
 import { newPath } from "./temporary.ts"
 

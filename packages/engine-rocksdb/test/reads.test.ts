@@ -25,8 +25,8 @@ import {
 } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import { makeRocksdbEngine } from "../src/index.ts"
 import { Rows } from "../src/Rows.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const noSync = { sync: false }

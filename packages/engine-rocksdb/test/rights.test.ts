@@ -4,7 +4,7 @@ import { chmodSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeRocksdbEngine } from "../src/index.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { temporaryDirectory } from "./temporary.ts"
 
 test("the files of a store get the mode of its directory", () =>

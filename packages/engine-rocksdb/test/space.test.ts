@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeRocksdbEngine } from "../src/index.ts"
 import type { RocksdbEngineHandle } from "../src/RocksdbEngine.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const mb = 1_000_000

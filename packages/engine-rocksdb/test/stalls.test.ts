@@ -1,8 +1,7 @@
 /** Delayed writes, conflicts and failures of background threads: each reaches the caller as a slow or a failed write. */
 import { expect, spyOn, test } from "bun:test"
 import { mkdirSync } from "node:fs"
-import { EngineError, WriteBatch } from "@reefkv/engine"
-import { Writes } from "@reefkv/engine/table"
+import { EngineError, WriteBatch, Writes } from "@reefkv/engine"
 import { bytes, dumpView, engineConformance, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Logger } from "effect"
 import { loadBinding } from "../src/binding.ts"

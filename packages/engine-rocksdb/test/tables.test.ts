@@ -13,7 +13,7 @@ import {
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
-import { makeRocksdbEngine } from "../src/index.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const noSync = { sync: false }

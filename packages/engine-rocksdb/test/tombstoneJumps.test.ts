@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeRocksdbEngine } from "../src/index.ts"
 import { jumpOver, notePut, RangeTombstones } from "../src/RangeTombstones.ts"
+import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const [start, end] = [bytes(2), bytes(9)]

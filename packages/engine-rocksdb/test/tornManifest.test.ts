@@ -5,9 +5,9 @@ import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, dumpView, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { checkManifest, headersIn } from "../src/checkManifest.ts"
-import { makeRocksdbEngine, makeRocksdbStore } from "../src/index.ts"
 import { checksumOf, encode } from "../src/manifestOf.ts"
 import { peekRocksdb } from "../src/peek.ts"
+import { makeRocksdbEngine, makeRocksdbStore } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
 const sectorBytes = 512

@@ -1,5 +1,5 @@
 import { spyOn } from "bun:test"
-import { MemTableStack } from "@reefkv/engine/internal"
+import { MemTableStack } from "@reefkv/engine"
 import { Effect } from "effect"
 
 /**

@@ -3,8 +3,8 @@
  * does not load drizzle.
  */
 
-export { sharesOf } from "../contract/options.ts"
-export { peekSqlite } from "../directory/peek.ts"
-export { checkLogPages } from "../directory/storeDirectory.ts"
-export { takeLock, takeMarkedLock } from "../lock/lockFile.ts"
-export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "../store/store.ts"
+export { sharesOf } from "./contract/options.ts"
+export { peekSqlite } from "./directory/peek.ts"
+export { checkLogPages } from "./directory/storeDirectory.ts"
+export { takeLock, takeMarkedLock } from "./lock/lockFile.ts"
+export { engineFactory, makeSqliteRaftLog, SqliteEngine, SqliteRaftLog } from "./store/store.ts"

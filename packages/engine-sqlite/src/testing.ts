@@ -1,12 +1,12 @@
 /** Tiny limits, with which a few kilobytes of data reach every kind of flush, journal switch and shrink. */
-import { overrideLimits, pick, type Random } from "@reefkv/engine/internal/testing"
-import type { SqliteOptions } from "../contract/options.ts"
-import { spaceLimits } from "../file/fileSpace.ts"
-import { shrinkLimits } from "../space/DataReclaimer.ts"
-import { flushLimits } from "../table/flushPieces.ts"
-import { checkLimits } from "../worker/checkDraft.ts"
-import { copyLimits } from "../worker/Draft.ts"
-import { clearLimits } from "../worker/MemTableWriter.ts"
+import { overrideLimits, pick, type Random } from "@reefkv/engine/testing"
+import type { SqliteOptions } from "./contract/options.ts"
+import { spaceLimits } from "./file/fileSpace.ts"
+import { shrinkLimits } from "./space/DataReclaimer.ts"
+import { flushLimits } from "./table/flushPieces.ts"
+import { checkLimits } from "./worker/checkDraft.ts"
+import { copyLimits } from "./worker/Draft.ts"
+import { clearLimits } from "./worker/MemTableWriter.ts"
 
 const unlimited = 2 ** 30
 

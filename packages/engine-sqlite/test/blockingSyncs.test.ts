@@ -2,13 +2,12 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { WriteBatch } from "@reefkv/engine"
-import { BlockingSyncs } from "@reefkv/engine/internal"
+import { BlockingSyncs, WriteBatch } from "@reefkv/engine"
 import { copyRunningStore, entriesFrom, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Fiber } from "effect"
-import { makeSqliteStore } from "../src/index.ts"
 import { shrinkLimits } from "../src/space/DataReclaimer.ts"
+import { makeSqliteStore } from "../src/store/store.ts"
 import { newPath } from "./temporary.ts"
 
 afterEach(() => mock.restore())

@@ -3,7 +3,7 @@
 import { engineConformance, makeMirrorEngine, makeMirrorRaftLog, raftLogConformance } from "@reefkv/engine/testing"
 import { makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
-import { makeSqliteEngine, makeSqliteRaftLog } from "../src/index.ts"
+import { makeSqliteEngine, makeSqliteRaftLog } from "../src/store/store.ts"
 import { newPath } from "./temporary.ts"
 
 const engine = Effect.flatMap(newPath, (directory) => makeSqliteEngine({ directory }))

@@ -18,7 +18,7 @@ import {
 } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect, Exit, Scope } from "effect"
-import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../src/index.ts"
+import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../src/store/store.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 const journals = ["data.journal0", "data.journal1"] as const

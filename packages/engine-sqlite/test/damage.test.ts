@@ -11,11 +11,11 @@ import { everything, failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit } from "effect"
 import { seedOr } from "../../../scripts/testSeed.ts"
-import { makeSqliteStore } from "../src/index.ts"
 import { createFile, dataRole, type FileRole, raftRole } from "../src/info/storeFile.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import type { SqliteStore } from "../src/store/store.ts"
+import { makeSqliteStore } from "../src/store/store.ts"
 import { newPath } from "./temporary.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)

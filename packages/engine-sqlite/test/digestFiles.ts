@@ -1,11 +1,10 @@
 /** Helpers for the tests of digests: numbered rows, short runs of an engine, and faults in its file. */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { rowSum, WriteBatch } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { rowSum, verifyRows, WriteBatch } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteEngine } from "../src/index.ts"
+import { makeSqliteEngine } from "../src/store/store.ts"
 
 export const pageBytes = 4_096
 export const allKeys = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Infinity }

@@ -4,7 +4,7 @@
  */
 import { WriteBatch } from "@reefkv/engine"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../src/index.ts"
+import { makeSqliteStore } from "../src/store/store.ts"
 
 const [directory, mode] = process.argv.slice(2)
 if (directory === undefined) throw new Error("usage: killedStore <directory> [idle]")

@@ -1,12 +1,11 @@
 /** The model test with tiny limits. `REEFKV_SEEDS` sets the number of seeds. */
 import { spyOn, test } from "bun:test"
 import * as fs from "node:fs"
-import { openFilesIn, pick, runModel } from "@reefkv/engine/internal/testing"
-import { runScoped } from "@reefkv/engine/testing"
+import { openFilesIn, pick, runModel, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { seedRange } from "../../../scripts/testSeed.ts"
-import { makeSqliteEngine } from "../src/index.ts"
-import { lowerSqliteLimits, tinySqliteOptions } from "../src/internal/testing.ts"
+import { makeSqliteEngine } from "../src/store/store.ts"
+import { lowerSqliteLimits, tinySqliteOptions } from "../src/testing.ts"
 import { newPath } from "./temporary.ts"
 import { watchThreads } from "./threads.ts"
 

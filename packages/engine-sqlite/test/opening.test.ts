@@ -18,23 +18,23 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { crc32 } from "@reefkv/checksum"
+import { crc32 } from "@reefkv/base/checksum"
 import { Engine, EngineError, RaftLog, WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, entriesFrom, failureReason, reasonOf, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { drizzle } from "drizzle-orm/better-sqlite3"
 import { getTableConfig } from "drizzle-orm/sqlite-core"
 import { Effect, Fiber, Layer } from "effect"
+import { dataSchema } from "../src/schema/data.ts"
+import { raftSchema } from "../src/schema/raft.ts"
 import {
-  dataSchema,
   engineFactory,
   makeSqliteEngine,
   makeSqliteRaftLog,
   makeSqliteStore,
-  raftSchema,
   SqliteEngine,
   SqliteRaftLog
-} from "../src/index.ts"
+} from "../src/store/store.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
 /** A closed store with data in both files. */

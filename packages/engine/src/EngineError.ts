@@ -3,7 +3,7 @@
  * writes fail with them in Effect's error channel.
  */
 
-import { failedReadAdvice } from "@reefkv/disk/internal"
+import { failedReadAdvice } from "@reefkv/base"
 import { Data, Schema } from "effect"
 import type { ColumnFamily } from "./ColumnFamily.ts"
 

@@ -1,5 +1,5 @@
 /** The errors for data whose checksum does not match. */
-import { failedReadAdvice } from "@reefkv/disk/internal"
+import { failedReadAdvice } from "@reefkv/base"
 import type { ColumnFamily } from "./ColumnFamily.ts"
 import type { KeyRange } from "./Engine.ts"
 import { EngineError, rejoinAdvice } from "./EngineError.ts"

@@ -9,7 +9,7 @@
  */
 import { closeSync, lstatSync, openSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/disk/internal"
+import { codeOf, isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/base"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"

@@ -1,9 +1,9 @@
 /** Finds the module that a user has named as an engine, without running any of its code. */
 import { existsSync, readFileSync, statSync } from "node:fs"
 import { dirname, isAbsolute, join, resolve } from "node:path"
-import { expandHome } from "@reefkv/disk/internal"
+import { expandHome } from "@reefkv/base"
 import { exports as exportsOf } from "resolve.exports"
-import { isEngineKind } from "../engineKinds.ts"
+import { isEngineKind } from "./engineKinds.ts"
 
 /**
  * Returns the name of a built-in engine, or the absolute path of a module. Throws an Error that says what is missing. A

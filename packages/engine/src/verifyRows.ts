@@ -1,6 +1,6 @@
 /** Runs the steps of `Digests.verify` over a key range. */
 
-import { isShortage } from "@reefkv/disk/internal"
+import { isShortage } from "@reefkv/base"
 import { Clock, Effect, Schedule } from "effect"
 import { allFamilies, type ColumnFamily } from "./ColumnFamily.ts"
 import type { EngineService, KeyRange, VerifiedStep } from "./Engine.ts"

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { runtimeProblem } from "../src/index.ts"
+import { runtimeProblem } from "../src/runtimeProblem.ts"
 
 test("Node, Deno and this runtime are accepted", () => {
   expect(runtimeProblem({ node: "26.0.0" })).toBeUndefined()

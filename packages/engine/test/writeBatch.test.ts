@@ -1,6 +1,6 @@
 /** A batch can be used once, and rejects a range delete without an end key. */
 import { expect, test } from "bun:test"
-import { WriteBatch } from "../src/index.ts"
+import { WriteBatch } from "../src/WriteBatch.ts"
 
 const key = Uint8Array.of(1, 2)
 

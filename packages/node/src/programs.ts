@@ -1,11 +1,8 @@
 /** The commands `store`, `scheduler` and `node`: one process of a cluster each. */
 
-import { type Adjustment, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
-import { planOfMemory } from "@reefkv/config/internal"
-import { MemberServer } from "@reefkv/server"
-import type { DashboardOptions } from "@reefkv/server/dashboard"
-import { terminalLine } from "@reefkv/wire"
-import { Memory } from "@reefkv/wire/internal/memory"
+import type { DashboardOptions } from "@reefkv/server"
+import { type Adjustment, MemberServer, nodeKeys, planOfMemory, schedulerKeys, storeKeys } from "@reefkv/server"
+import { Memory, terminalLine } from "@reefkv/wire"
 import { Console, Effect, Layer, type Scope } from "effect"
 import { Command } from "effect/cli"
 import { attendBackup } from "./backup/attendBackup.ts"

@@ -6,8 +6,11 @@ import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { awaitCondition, freeAddresses, spawnProcess, startCluster } from "@reefkv/process/testing"
 import { $ } from "bun"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { freeAddresses } from "../src/testing/freeAddresses.ts"
+import { spawnProcess } from "../src/testing/RealProcess.ts"
+import { startCluster } from "../src/testing/TestCluster.ts"
 
 const folder = join(import.meta.dir, "../../../deploy/monitoring")
 const prometheus = Bun.which("prometheus")

@@ -3,7 +3,9 @@
  * process.
  */
 import { expect, test } from "bun:test"
-import { awaitCondition, awaitReplicated, leaderOf, startCluster, steadyLeaderFlags } from "@reefkv/process/testing"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { awaitReplicated, leaderOf } from "../src/testing/observe.ts"
+import { startCluster, steadyLeaderFlags } from "../src/testing/TestCluster.ts"
 import { bytes, makeRawCalls } from "./support/rawCalls.ts"
 
 const testTimeoutMs = 120_000

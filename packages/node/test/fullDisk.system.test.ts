@@ -1,7 +1,10 @@
 /** A store whose disk has less free space than its reserve, with real processes. */
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, awaitRefusal, leaderOf, regionsOf, startCluster } from "@reefkv/process/testing"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { awaitRefusal } from "../src/testing/awaitRefusal.ts"
+import { leaderOf, regionsOf } from "../src/testing/observe.ts"
+import { startCluster } from "../src/testing/TestCluster.ts"
 
 /** More than any disk has. */
 const reserve = { "raftstore.disk-reserve-size": "1000000GiB" }

@@ -1,7 +1,7 @@
 /** What a member of a group of schedulers takes from its settings: its seat, and which clients are its peers. */
 import { expect, test } from "bun:test"
-import type { Tls } from "@reefkv/grpc"
-import { loadIssuer } from "@reefkv/grpc/certificates"
+import type { Tls } from "@reefkv/rpc"
+import { loadIssuer } from "@reefkv/rpc"
 import { Effect } from "effect"
 import { ownNameOnly } from "../src/security/rights.ts"
 import { parseInitialCluster } from "../src/settings/initialCluster.ts"

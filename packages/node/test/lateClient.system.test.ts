@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeWorkplace, startCluster } from "@reefkv/process/testing"
+import { makeWorkplace, startCluster } from "../src/testing/TestCluster.ts"
 
 const program = join(import.meta.dir, "support/lateClient.ts")
 

@@ -2,7 +2,10 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { connect } from "@reefkv/client"
-import { awaitCondition, awaitReplicated, startCluster, storeRegions } from "@reefkv/process/testing"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { storeRegions } from "../src/testing/httpStatus.ts"
+import { awaitReplicated } from "../src/testing/observe.ts"
+import { startCluster } from "../src/testing/TestCluster.ts"
 
 test("a scheduler without its data directory takes over the stores of its cluster", async () => {
   await using cluster = await startCluster({ stores: 2, engine: "sqlite", storeFlags: { "storage.api-version": "v1" } })

@@ -4,7 +4,8 @@
  */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
-import { awaitReplicated, startCluster, type TestCluster } from "@reefkv/process/testing"
+import { awaitReplicated } from "../src/testing/observe.ts"
+import { startCluster, type TestCluster } from "../src/testing/TestCluster.ts"
 import { bytes, makeRawCalls } from "./support/rawCalls.ts"
 
 const root = `${import.meta.dir}/../../..`

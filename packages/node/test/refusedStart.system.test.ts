@@ -1,13 +1,15 @@
 /** A store or scheduler that refuses to start changes no byte of the data of a release, also after a crash. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
-import { directoryBytes, makeWorkplace } from "@reefkv/process/testing"
 import { SchedulerService } from "@reefkv/scheduler"
+import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/server"
 import { Context, Effect, Layer, Logger } from "effect"
-import { SchedulerServer, schedulerProcess, storeProcess } from "../src/index.ts"
+import { SchedulerServer, schedulerProcess } from "../src/servers/schedulerProcess.ts"
+import { storeProcess } from "../src/servers/storeProcess.ts"
+import { directoryBytes } from "../src/testing/directoryBytes.ts"
+import { makeWorkplace } from "../src/testing/TestCluster.ts"
 
-const releases = join(import.meta.dir, "../../reefkv/test/releases")
+const releases = join(import.meta.dir, "../../../tests/product/releases")
 
 test.each([
   ["306224a8", "sqlite", "v1ttl"],

@@ -6,18 +6,13 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { connect, type Socket } from "node:net"
-import type { GrpcChannel } from "@reefkv/grpc"
-import {
-  awaitCondition,
-  fetchJson,
-  type Member,
-  type StoreMember,
-  startCluster,
-  type TestCluster
-} from "@reefkv/process/testing"
+import type { GrpcChannel } from "@reefkv/rpc"
 import { encode, kvrpcpb, pdpb, services, tikvpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { seedOr } from "../../../scripts/testSeed.ts"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { fetchJson } from "../src/testing/httpStatus.ts"
+import { type Member, type StoreMember, startCluster, type TestCluster } from "../src/testing/TestCluster.ts"
 import {
   emptySettings,
   frame,

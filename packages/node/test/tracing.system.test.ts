@@ -1,7 +1,8 @@
 /** One trace of a put: from the client through the store, in the form that OpenTelemetry collectors take. */
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { awaitCondition, startCluster } from "@reefkv/process/testing"
+import { awaitCondition } from "../src/testing/awaitCondition.ts"
+import { startCluster } from "../src/testing/TestCluster.ts"
 
 interface Span {
   readonly traceId: string

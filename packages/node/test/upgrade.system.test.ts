@@ -1,12 +1,13 @@
 /**
  * Real processes open older data, and read and write it. `releases/<version>/` has one archive per engine: a scheduler and a
- * store that were killed. The data of each released commit is in packages/reefkv/test/releases.
+ * store that were killed. The data of each released commit is in tests/product/releases.
  */
 import { describe, expect, test } from "bun:test"
 import { readdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { connect } from "@reefkv/client"
-import { directoryBytes, flagArgs, makeWorkplace, quickStoreFlags, type Workplace } from "@reefkv/process/testing"
+import { directoryBytes } from "../src/testing/directoryBytes.ts"
+import { flagArgs, makeWorkplace, quickStoreFlags, type Workplace } from "../src/testing/TestCluster.ts"
 
 const releases = join(import.meta.dir, "releases")
 const archives = readdirSync(releases).flatMap((release) =>

@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test"
 import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace, startCluster } from "../src/testing/index.ts"
+import { freeAddresses } from "../src/testing/freeAddresses.ts"
+import { makeWorkplace, startCluster } from "../src/testing/TestCluster.ts"
 
 const section = "A data directory has vanished"
 const expectSentence = ({ code, stderr }, directory: string): void => {

@@ -18,7 +18,7 @@ export const writeAwsSdk = async (target: string): Promise<void> => {
   await build({
     stdin: {
       contents: 'export { defaultProvider } from "@aws-sdk/credential-provider-node"',
-      resolveDir: join(import.meta.dir, "../../archive")
+      resolveDir: join(import.meta.dir, "../../backup")
     },
     outfile: join(target, awsSdkFile),
     bundle: true,

@@ -3,9 +3,9 @@
  *
  * better-auth's factory maps names, fills in defaults and converts ids. It then calls the methods of `betterAuth/methods.ts`.
  */
-import { checkSurplus } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import type { Database } from "@reefkv/database/internal/api"
+import { checkSurplus } from "@reefkv/client"
+import type { Database } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
 import type { BetterAuthOptions } from "better-auth"
 import { type AdapterFactoryConfig, createAdapterFactory, type DBAdapter } from "better-auth/adapters"
 import { accessInTransaction, accessToDatabase } from "./betterAuth/Access.ts"

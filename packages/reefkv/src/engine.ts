@@ -9,4 +9,4 @@ export {
   type EngineSnapshot,
   engineLimits,
   type PlainEngine
-} from "@reefkv/engine/internal/plain"
+} from "@reefkv/engine"

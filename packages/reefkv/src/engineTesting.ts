@@ -1,2 +1,2 @@
 /** The entry `reefkv/engine/testing`: the tests that a storage engine must pass. */
-export { testEngine } from "@reefkv/engine/internal/testEngine"
+export { testEngine } from "@reefkv/engine/testing"

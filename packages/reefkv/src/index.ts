@@ -16,7 +16,8 @@ export type {
   Swapped,
   TransactionOptions,
   Watch
-} from "@reefkv/client/facade"
+} from "@reefkv/client"
+export type { IndexFault, IndexFields, IndexReport, KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/database"
 export {
   type AddOptions,
   type Aggregates,
@@ -124,9 +125,7 @@ export {
   type WatchOptions,
   type WritableList,
   type WritableQueryList
-} from "@reefkv/database/internal/api"
-export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "@reefkv/format"
-export type { IndexFault, IndexFields, IndexReport } from "@reefkv/format/internal"
+} from "@reefkv/database"
 export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"
 export type { ConnectOptions, TlsOptions } from "./open/ConnectOptions.ts"

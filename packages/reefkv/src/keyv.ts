@@ -1,9 +1,8 @@
 /** `reefkv/keyv`: a database as the store of Keyv 5 and 6. */
 
-import { checkOptions, checkSet, isOfCallback } from "@reefkv/client/internal"
-import { errorIn, msMax } from "@reefkv/database/internal"
-import type { Database, PutOptions } from "@reefkv/database/internal/api"
-import { shown } from "@reefkv/format"
+import { checkOptions, checkSet, isOfCallback } from "@reefkv/client"
+import type { Database, PutOptions } from "@reefkv/database"
+import { errorIn, msMax, shown } from "@reefkv/database"
 import { keyvEntries, prefixOf, type Scope } from "./keyValueAdapters/KeyvEntries.ts"
 
 export interface KeyvStoreOptions {

@@ -3,10 +3,18 @@
  * `reefkv`.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import { codeOf, type KvErrorReason } from "@reefkv/database/internal/errors"
-import { withFinalAdvice } from "@reefkv/engine/internal"
-import { decodeNodeFlags, layerLogTo, makeNodeStatus, startNodeWith, watchReplication } from "@reefkv/process"
-import { BackupSecrets, explainingVanished, type Watch } from "@reefkv/process/internal"
+import { codeOf, type KvErrorReason } from "@reefkv/database"
+import { withFinalAdvice } from "@reefkv/engine"
+import {
+  BackupSecrets,
+  decodeNodeFlags,
+  explainingVanished,
+  layerLogTo,
+  makeNodeStatus,
+  startNodeWith,
+  type Watch,
+  watchReplication
+} from "@reefkv/node"
 import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"

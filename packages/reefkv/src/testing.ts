@@ -1,9 +1,8 @@
-/** `reefkv/testing`: an empty database for each test, a way to move its clock, and a simulated cluster with faults. */
+/** `tests/producting`: an empty database for each test, a way to move its clock, and a simulated cluster with faults. */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { embeddedOf, millisOf } from "@reefkv/database/internal"
-import { type Database, type Duration, KvError } from "@reefkv/database/internal/api"
+import { type Database, type Duration, embeddedOf, KvError, millisOf } from "@reefkv/database"
 import { inMemory, type OpenOptions } from "./open/OpenOptions.ts"
 import { open } from "./open.ts"
 

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Effect, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { makeLocalClient } from "../src/index.ts"
+import { makeLocalClient } from "../src/contract/localClient.ts"
 import {
   bytes,
   heartbeatOf,

@@ -4,7 +4,8 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp, pdpb } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { makeScheduler, makeSingleStoreScheduler } from "../src/index.ts"
+import { makeScheduler } from "../src/Scheduler.ts"
+import { makeSingleStoreScheduler } from "../src/singleStore.ts"
 import { bootstrap, MemoryDisk, makePeer, makeRegion, makeStore, refusalOf, run, startScheduler } from "./support.ts"
 
 const startOn = (disk: MemoryDisk) =>

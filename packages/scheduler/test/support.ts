@@ -7,14 +7,11 @@ import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { type ClusterId, eraftpb, metapb, pdpb } from "@reefkv/wire"
 import { Clock, Context, Effect, type Exit, Logger, Random, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import {
-  makeScheduler,
-  type SchedulerConfig,
-  type SchedulerError,
-  type SchedulerEvent,
-  SchedulerEvents,
-  type SchedulerServiceShape
-} from "../src/index.ts"
+import type { SchedulerError } from "../src/common/SchedulerError.ts"
+import type { SchedulerConfig } from "../src/config/SchedulerConfig.ts"
+import { type SchedulerEvent, SchedulerEvents } from "../src/contract/SchedulerEvent.ts"
+import type { SchedulerServiceShape } from "../src/contract/SchedulerService.ts"
+import { makeScheduler } from "../src/Scheduler.ts"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const none = new Uint8Array(0)

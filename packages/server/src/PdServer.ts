@@ -5,7 +5,7 @@
  * interrupts the remaining handlers.
  */
 
-import { type Binding, type ListenError, makeGrpcServer, Security } from "@reefkv/grpc"
+import { type Binding, type ListenError, makeGrpcServer, Security } from "@reefkv/rpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { ClusterId } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"

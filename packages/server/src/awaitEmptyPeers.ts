@@ -3,16 +3,8 @@
  * and no peer has data or belongs to a group. No file is open during the wait, so a refusal or an interruption changes
  * no byte. Meanwhile the port is open, and reports to the peers that this directory has data.
  */
-import { unary } from "@reefkv/grpc"
-import {
-  askAround,
-  askPeers,
-  checkRound,
-  listOf,
-  type Seat,
-  silenceText,
-  whyListsDiffer
-} from "@reefkv/scheduler-group/internal"
+import { unary } from "@reefkv/rpc"
+import { askAround, askPeers, checkRound, listOf, type Seat, silenceText, whyListsDiffer } from "@reefkv/scheduler"
 import { type ClusterId, grouppb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { makePeers } from "./group/Peers.ts"

@@ -5,7 +5,7 @@
 import { accessSync, constants } from "node:fs"
 import { dirname } from "node:path"
 import type { Engine, EngineError, EngineFactory, RaftLog, StoreFiles } from "@reefkv/engine"
-import { BlockingSyncs } from "@reefkv/engine/internal"
+import { BlockingSyncs } from "@reefkv/engine"
 import { Layer } from "effect"
 
 export const layerServerFiles = (

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { BlockingSyncs } from "@reefkv/engine/internal"
+import { BlockingSyncs } from "@reefkv/engine"
 import { Effect, Layer } from "effect"
 import { layerServerFiles } from "../src/serverFiles.ts"
 

@@ -1,11 +1,11 @@
 /** The record that a store sends to the scheduler. client-java reads its version, and all clients use its address. */
 import { expect, test } from "bun:test"
 import { MemoryEngine, MemoryRaftLog } from "@reefkv/engine-memory"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { metapb, pdpb, services } from "@reefkv/wire"
 import { Context, Effect, Layer } from "effect"
 import { SchedulerServer, layer as schedulerLayer } from "../src/schedulerServer.ts"
-import { GrpcSchedulerClient } from "../src/store/schedulerClient/index.ts"
+import * as GrpcSchedulerClient from "../src/store/schedulerClient/GrpcSchedulerClient.ts"
 import { StoreServer, layer as storeLayer } from "../src/storeServer.ts"
 import { run } from "./support/store.ts"
 

@@ -2,11 +2,8 @@
  * Tracks the calls that wait for a result: limits their number, and applies their timeouts and abort signals. A call
  * can end before the work that it has started.
  */
-import { hold } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import { type Clock, timerMsMax } from "@reefkv/database/internal/rows"
-import { shown } from "@reefkv/format"
+import { checkOptions, hold } from "@reefkv/client"
+import { type Clock, errorIn, shown, timerMsMax } from "@reefkv/database"
 import type { SqlCallOptions } from "./types.ts"
 
 export const waitingCallsMax = 4_096

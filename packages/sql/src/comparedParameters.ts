@@ -1,5 +1,5 @@
 /** Gives a parameter the encoding of the value with which it is compared, or refuses it. */
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn } from "@reefkv/database"
 import { cellOf, isDate } from "./cells.ts"
 import { conversions } from "./conversions.ts"
 import { isList } from "./parameters.ts"

@@ -3,9 +3,8 @@
  * closed.
  */
 import { hold } from "@reefkv/client"
-import { errorIn } from "@reefkv/database/internal"
-import type { Database } from "@reefkv/database/internal/api"
-import { held } from "@reefkv/database/internal/rows"
+import type { Database } from "@reefkv/database"
+import { errorIn, held } from "@reefkv/database"
 import { Binder } from "./Binder.ts"
 import { buildTable } from "./buildTable.ts"
 import { Calls } from "./Calls.ts"

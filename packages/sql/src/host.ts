@@ -1,8 +1,7 @@
 /** Finds the internals of a database that SQL needs, and refuses SQL in contexts where it cannot work correctly. */
-import { isInsideTransaction, localProcess } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import type { Database } from "@reefkv/database/internal/api"
-import { type Host, hostOf } from "@reefkv/database/internal/rows"
+import { isInsideTransaction, localProcess } from "@reefkv/client"
+import type { Database } from "@reefkv/database"
+import { errorIn, type Host, hostOf } from "@reefkv/database"
 
 const refuseSimulation = (): void => {
   if (localProcess.refuseRealDatabase === undefined) return

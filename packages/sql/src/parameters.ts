@@ -1,5 +1,5 @@
 /** Checks and converts the parameters of a statement. */
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn } from "@reefkv/database"
 import { cellOf, hasKind, isDate } from "./cells.ts"
 import type { Cell } from "./protocol.ts"
 

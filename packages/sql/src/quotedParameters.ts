@@ -2,7 +2,7 @@
  * Detects parameters that would be compared with unintended quotes. An object whose `toJSON` returns a string is bound
  * as JSON text, including the quotes. That is right only where the statement expects JSON.
  */
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn } from "@reefkv/database"
 import type { Cell } from "./protocol.ts"
 import { parametersOf, type Value } from "./text/operands.ts"
 import type { StatementText } from "./text/StatementText.ts"

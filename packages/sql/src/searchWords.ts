@@ -1,6 +1,5 @@
-import { checkOptions } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
+import { checkOptions } from "@reefkv/client"
+import { errorIn, shown } from "@reefkv/database"
 import type { SearchWordsOptions } from "./types.ts"
 
 /**

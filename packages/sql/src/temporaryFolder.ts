@@ -3,9 +3,8 @@
  * unencrypted rows into another folder.
  */
 import { accessSync, constants } from "node:fs"
-import { errorIn } from "@reefkv/database/internal"
-import { codeOf } from "@reefkv/disk"
-import { textOf } from "@reefkv/format"
+import { codeOf } from "@reefkv/base"
+import { errorIn, textOf } from "@reefkv/database"
 
 /**
  * The environment variables that name the folder. On Windows, SQLite reads neither of them, and has no other folder to

@@ -1,6 +1,5 @@
 /** Checks the option `tokenize`. FTS5 would refuse a bad value only after the build, and without naming the cause. */
-import { errorIn } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
+import { errorIn, shown } from "@reefkv/database"
 
 export const defaultTokenizer = "unicode61 remove_diacritics 2"
 

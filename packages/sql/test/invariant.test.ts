@@ -1,12 +1,12 @@
 /** Each table that a query reads holds the rows that `list` returns at the query's timestamp. */
 import { expect, spyOn, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { makeDatabase } from "@reefkv/database/internal"
+import { makeKv } from "@reefkv/client"
+import { makeDatabase } from "@reefkv/database"
 import * as fc from "fast-check"
+import { holdingTime, virtualStore } from "../../../tests/product/virtualStore.ts"
 import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock, simulate } from "../../reefkv/src/testing.ts"
-import { holdingTime, virtualStore } from "../../reefkv/test/virtualStore.ts"
 import { SqlThread } from "../src/SqlThread.ts"
 import { compare, databases, define, failureOf, holdNext, items, many, others, rowsOf } from "./setUp.ts"
 

@@ -2,8 +2,7 @@
  * What a store does for a client's request besides running it. Each step concerns only some requests, and has its own
  * file. The store's own requests go to the Runner directly.
  */
-import { services } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { RESOLVER_SOURCE, services } from "@reefkv/wire"
 import type { ClientCall, Done, RunOptions } from "./command/ClientCall.ts"
 import type { Command, CommandRequest } from "./command/Command.ts"
 import { keyFilterOf } from "./command/keyFilter.ts"

@@ -7,7 +7,11 @@ import {
   keyspacePrefix,
   kvrpcpb
 } from "@reefkv/wire"
-import { rawChecksum, rawDeleteRange, rawGet, rawPut, rawScan } from "../src/index.ts"
+import { rawChecksum } from "../src/raw/checksum.ts"
+import { rawDeleteRange } from "../src/raw/deleteRange.ts"
+import { rawGet } from "../src/raw/get.ts"
+import { rawPut } from "../src/raw/put.ts"
+import { rawScan } from "../src/raw/scan.ts"
 import { bytes, makeWorld, type World } from "./support/world.ts"
 
 const open: Array<World> = []

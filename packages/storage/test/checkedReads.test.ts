@@ -1,7 +1,6 @@
 /** KvPrewrite with `reads`. The transaction has read at 20, and writes the key `w`. */
 import { describe, expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX, kvrpcpb } from "@reefkv/wire"
 import { makeTxnWorld } from "./support/txns.ts"
 import { bytes } from "./support/world.ts"
 

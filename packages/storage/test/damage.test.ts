@@ -1,7 +1,10 @@
 /** If the engine finds damaged data, the client gets RegionNotFound and the store is notified. */
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import { rawBatchGet, rawCompareAndSwap, rawGet, rawScan } from "../src/index.ts"
+import { rawBatchGet } from "../src/raw/batchGet.ts"
+import { rawCompareAndSwap } from "../src/raw/compareAndSwap.ts"
+import { rawGet } from "../src/raw/get.ts"
+import { rawScan } from "../src/raw/scan.ts"
 import { bytes, makeWorld, putAll } from "./support/world.ts"
 
 test("after damaged data the client gets a region error, so that it tries another store, and the store is notified", async () => {

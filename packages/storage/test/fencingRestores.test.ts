@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
-import { fenceSource, restoreFenceMs } from "@reefkv/wire/internal"
+import { fenceSource, kvrpcpb, restoreFenceMs } from "@reefkv/wire"
 import { Effect } from "effect"
 import { rawBatchPut } from "../src/raw/batchPut.ts"
 import { RestoreFences } from "../src/runner/fencingRestores.ts"

@@ -1,21 +1,17 @@
 /** The default limits, to the byte, and invalid arguments, which are rejected and change nothing. */
 import { afterEach, describe, expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import {
-  defaultStorageConfig,
-  rawBatchDelete,
-  rawBatchGet,
-  rawBatchPut,
-  rawBatchScan,
-  rawChecksum,
-  rawCompareAndSwap,
-  rawDelete,
-  rawGet,
-  rawGetKeyTtl,
-  rawPut,
-  rawScan,
-  type StorageConfig
-} from "../src/index.ts"
+import { defaultStorageConfig, type StorageConfig } from "../src/command/StorageConfig.ts"
+import { rawBatchDelete } from "../src/raw/batchDelete.ts"
+import { rawBatchGet } from "../src/raw/batchGet.ts"
+import { rawBatchPut } from "../src/raw/batchPut.ts"
+import { rawChecksum } from "../src/raw/checksum.ts"
+import { rawCompareAndSwap } from "../src/raw/compareAndSwap.ts"
+import { rawDelete } from "../src/raw/delete.ts"
+import { rawGet } from "../src/raw/get.ts"
+import { rawGetKeyTtl } from "../src/raw/getKeyTtl.ts"
+import { rawPut } from "../src/raw/put.ts"
+import { rawBatchScan, rawScan } from "../src/raw/scan.ts"
 import { bytes, makeWorld, putAll, text, type World } from "./support/world.ts"
 
 const open: Array<World> = []

@@ -1,7 +1,16 @@
 /** The reads of a backup in a store whose rows differ from their digests. */
 import { expect, test } from "bun:test"
-import { type ColumnFamily, damagedFile, damagedGroup, damagedRow, EngineError, WriteBatch } from "@reefkv/engine"
-import { type Digests, damagedRange, unreadableRange } from "@reefkv/engine/internal"
+import {
+  type ColumnFamily,
+  type Digests,
+  damagedFile,
+  damagedGroup,
+  damagedRange,
+  damagedRow,
+  EngineError,
+  unreadableRange,
+  WriteBatch
+} from "@reefkv/engine"
 import {
   appendTimestamp,
   backuppb,
@@ -13,8 +22,9 @@ import {
   rangesOverlap
 } from "@reefkv/wire"
 import { Effect } from "effect"
+import { readBlock } from "../src/backup/readBlock.ts"
 import { CommitTally, chunkBytes, RecentCommits } from "../src/feed/RecentCommits.ts"
-import { rawDeleteRange, readBlock } from "../src/index.ts"
+import { rawDeleteRange } from "../src/raw/deleteRange.ts"
 import { makeTxnWorld } from "./support/txns.ts"
 import { bytes, putAll, text } from "./support/world.ts"
 

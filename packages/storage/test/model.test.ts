@@ -2,7 +2,11 @@
 import { expect, test } from "bun:test"
 import { type ApiVersion, compareBytes, concatBytes, keyspaceEnd, keyspacePrefix, kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
-import { rawCompareAndSwap, rawDelete, rawDeleteRange, rawPut, rawScan } from "../src/index.ts"
+import { rawCompareAndSwap } from "../src/raw/compareAndSwap.ts"
+import { rawDelete } from "../src/raw/delete.ts"
+import { rawDeleteRange } from "../src/raw/deleteRange.ts"
+import { rawPut } from "../src/raw/put.ts"
+import { rawScan } from "../src/raw/scan.ts"
 import { bytes, makeWorld, text } from "./support/world.ts"
 
 const prefix = keyspacePrefix("raw", 3)

@@ -1,7 +1,6 @@
 /** Reads with a `PageLimit`, whose pages add up to the full answer, and scans with a `ReplyLimit` above the usual one. */
 import { expect, test } from "bun:test"
-import { EMPTY, kvrpcpb, nextKey, pairBytes } from "@reefkv/wire"
-import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { EMPTY, kvrpcpb, nextKey, pairBytes, ReplyMemory } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { rawBatchGet } from "../src/raw/batchGet.ts"
 import { rawPut } from "../src/raw/put.ts"

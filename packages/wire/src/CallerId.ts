@@ -1,6 +1,6 @@
 /** The `caller_id` with which a connection identifies itself to the scheduler. */
 import { Context } from "effect"
-import { OWN_CALLER_ID } from "../roundedRegion.ts"
+import { OWN_CALLER_ID } from "./roundedRegion.ts"
 
 /**
  * The caller id of the client that restores a new cluster. The scheduler serves this client while all other clients

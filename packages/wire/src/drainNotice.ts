@@ -7,7 +7,7 @@
  * The notice is sent only to a client that has asked for it. Such a client numbers its commands from 1, so the notice
  * can use the id 0.
  */
-import type * as tikvpb from "../generated/tikvpb.ts"
+import type * as tikvpb from "./generated/tikvpb.ts"
 
 export const drainNotice = (lastAcceptedId: number): tikvpb.BatchCommandsResponse => ({
   requestIds: [0],

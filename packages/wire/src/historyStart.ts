@@ -1,4 +1,4 @@
-import { KEYSPACE_ID_DEFAULT } from "../keys/codec.ts"
+import { KEYSPACE_ID_DEFAULT } from "./keys/codec.ts"
 
 /**
  * Returns the name of the scheduler's record that holds the start of a keyspace's history. The record's value is the

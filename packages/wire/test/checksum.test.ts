@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { Crc64, crc64, RawChecksum } from "../src/index.ts"
+import { Crc64, crc64, RawChecksum } from "../src/checksum.ts"
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { groupMemoryLimit } from "../src/internal/controlGroups.ts"
+import { groupMemoryLimit } from "../src/controlGroups.ts"
 
 const limitOf = (groups: string | undefined, files: Record<string, string>) =>
   groupMemoryLimit((path) => (path === "/proc/self/cgroup" ? groups : files[path.replace("/sys/fs/cgroup/", "")]))

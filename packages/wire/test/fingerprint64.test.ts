@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { fingerprint64 } from "../src/index.ts"
+import { fingerprint64 } from "../src/fingerprint64.ts"
 
 /** By Go's `farm.Fingerprint64`, with which client-go hashes its keys. One of each length at which the function changes. */
 const known: ReadonlyArray<readonly [length: number, hash: bigint]> = [

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { unprotectedAddress } from "../src/internal/index.ts"
+import { unprotectedAddress } from "../src/listeners.ts"
 
 const unprotected = (address: string, credential?: string, insecure?: boolean) =>
   unprotectedAddress({ addresses: ["127.0.0.1:1", address], credential, insecure })

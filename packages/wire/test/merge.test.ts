@@ -1,5 +1,8 @@
 import { expect, test } from "bun:test"
-import { encodeMemcomparable, keyspacePrefix, metapb, whyNotMergeable } from "../src/index.ts"
+import * as metapb from "../src/generated/metapb.ts"
+import { keyspacePrefix } from "../src/keys/codec.ts"
+import { encodeMemcomparable } from "../src/keys/memcomparable.ts"
+import { whyNotMergeable } from "../src/merge.ts"
 
 const bytes = (key) => (typeof key === "string" ? new TextEncoder().encode(key) : key)
 const region = (id, start, end, roles = { 1: 0, 2: 0 }) =>

@@ -1,11 +1,13 @@
 /** Functions on regions, and region errors. */
 import { describe, expect, test } from "bun:test"
+import { decode, encode } from "../src/codec/Codec.ts"
+import * as regionError from "../src/errors/regionError.ts"
+import * as errorpb from "../src/generated/errorpb.ts"
+import * as metapb from "../src/generated/metapb.ts"
+import type { RegionId, StoreId } from "../src/ids.ts"
 import {
   cloneRegion,
-  decode,
-  encode,
   epochOf,
-  errorpb,
   findPeer,
   findPeerById,
   formatPeer,
@@ -15,14 +17,10 @@ import {
   isInJointState,
   isLearner,
   isVoter,
-  metapb,
   overlaps,
-  type RegionId,
   regionContains,
-  regionError,
-  type StoreId,
   sameEpoch
-} from "../src/index.ts"
+} from "../src/region.ts"
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 const peer = (id: number, storeId: number, role: metapb.PeerRole = metapb.PeerRole.Voter): metapb.Peer =>

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { seedRange } from "../../../scripts/testSeed.ts"
-import { planFor, replyBytesOf, usualPlan } from "../src/internal/memory.ts"
+import { planFor, replyBytesOf, usualPlan } from "../src/memory.ts"
 import { SMALL_REPLY_BYTES } from "../src/replies/Budget.ts"
 import type { ReplyClient } from "../src/replies/ReplyAccount.ts"
 import { ReplyMemory } from "../src/replies/ReplyMemory.ts"

@@ -1,16 +1,10 @@
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import {
-  compareBytes,
-  encodeMemcomparable,
-  exactRegionId,
-  hasRoundBounds,
-  isRoundedId,
-  metapb,
-  regionContains,
-  roundedBound,
-  roundedRegion
-} from "../src/index.ts"
+import * as metapb from "../src/generated/metapb.ts"
+import { compareBytes } from "../src/keys/bytes.ts"
+import { encodeMemcomparable } from "../src/keys/memcomparable.ts"
+import { regionContains } from "../src/region.ts"
+import { exactRegionId, hasRoundBounds, isRoundedId, roundedBound, roundedRegion } from "../src/roundedRegion.ts"
 
 const byte = fc.constantFrom(0, 0, 0, 1, 0x61, 0xf6, 0xf7, 0xf8, 0xfb, 0xfe, 0xff, 0xff)
 const bytes = fc.array(byte, { maxLength: 20, size: "max" }).map((list) => Uint8Array.from(list))

@@ -3,7 +3,7 @@
  * snapshot of all accounts must have it.
  */
 import { type Kv, KvError, toText } from "@reefkv/client"
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 
 const accounts = Array.from({ length: 10 }, (_, i) => `account/${i}`)
 const startBalance = 100

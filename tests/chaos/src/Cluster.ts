@@ -9,8 +9,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { flagArgs, type StoreRegion, storeRegions } from "@reefkv/process/testing"
-import { Rng } from "@reefkv/sim/rng"
+import { flagArgs, type StoreRegion, storeRegions } from "@reefkv/node/testing"
+import { Rng } from "@reefkv/sim"
 import { mountVolume, unmountVolume } from "./disturb/volumes.ts"
 import { Link } from "./Link.ts"
 import { freePort, Member } from "./Member.ts"
@@ -63,7 +63,7 @@ export interface ClusterSetup {
   readonly hasVolumes: boolean
 }
 
-const thisCheckout = fileURLToPath(new URL("../..", import.meta.url))
+const thisCheckout = fileURLToPath(new URL("../../..", import.meta.url))
 
 export const nodeMain = "packages/reefkv/src/cli/reefkv.ts"
 

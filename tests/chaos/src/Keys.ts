@@ -2,7 +2,7 @@
  * The keys that clients use, and the values that they write. A key is replaced by a new one after a limited number of
  * operations, which keeps each key's history short enough for the checker. All keys are read once more at the end.
  */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 
 /** Keys in use at the same time. */
 const liveMax = 12

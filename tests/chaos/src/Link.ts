@@ -2,7 +2,7 @@
  * The faults on the connections from one member of the cluster to another. Each connection reads them for every piece
  * of data that it passes on, so a change applies to open and to new connections.
  */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 
 /** `there` is from the caller to the called process, `back` is the other direction. */
 export type Direction = "there" | "back"

@@ -6,7 +6,7 @@
  *    down ─▶ running ─▶ (paused ─▶ running)* ─▶ down, by our signal; any other end is reported to `onDeath`
  */
 import { closeSync, openSync, readFileSync } from "node:fs"
-import { commandOf, freeAddresses } from "@reefkv/process/testing"
+import { commandOf, freeAddresses } from "@reefkv/node/testing"
 import type { Subprocess } from "bun"
 
 /** SIGKILL follows SIGTERM after this time; on a slow machine a busy store needs seconds to stop. */

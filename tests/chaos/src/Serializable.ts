@@ -2,10 +2,9 @@
  * The transactions of the simulator's workload `lookups`, checked for strict serializability. They read with KvRead, and commit in one
  * phase, wherever the store can do that.
  */
-import type { Kv } from "@reefkv/client"
-import type { Transaction } from "@reefkv/network-client/internal"
-import { findAnomaly, Lists, putIndex, serializableOperations, throughLookups } from "@reefkv/sim/internal"
-import type { Rng } from "@reefkv/sim/rng"
+import type { Kv, Transaction } from "@reefkv/client"
+import type { Rng } from "@reefkv/sim"
+import { findAnomaly, Lists, putIndex, serializableOperations, throughLookups } from "@reefkv/sim-workloads"
 import { Effect, Result } from "effect"
 import { callTimeoutMs } from "./clients.ts"
 

@@ -3,7 +3,7 @@
  * splits regions. Requests go directly to the scheduler. They may be rejected or time out; the run does not depend on
  * them.
  */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { type Cluster, storeCount, within } from "./Cluster.ts"
 import { type FaultCounts, type Strand, strand } from "./nemesis.ts"
 

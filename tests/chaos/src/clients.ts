@@ -6,8 +6,7 @@
  * or may be applied later. After any other error it must never be applied, and the checker fails if its value is read.
  */
 import { type Kv, KvError, toText } from "@reefkv/client"
-import type { History, Operation } from "@reefkv/sim/checkers"
-import type { Rng } from "@reefkv/sim/rng"
+import type { History, Operation, Rng } from "@reefkv/sim"
 import { idOf, type Key, type Keys, valueOf } from "./Keys.ts"
 
 /** The timeout of each call. */

@@ -3,7 +3,7 @@
  * with a target, a duration and a pause. What is drawn does not depend on the cluster, so the same seed gives the same
  * faults. How they meet the cluster's timing differs from run to run.
  */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { type Cluster, clientsName, schedulerName } from "./Cluster.ts"
 import type { Corruption, Direction, Link } from "./Link.ts"
 import type { Member } from "./Member.ts"

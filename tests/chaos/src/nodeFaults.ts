@@ -1,5 +1,5 @@
 /** Faults of whole nodes: a store and a member of the group of schedulers fail together. Most of them hit the group's leader. */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { type Cluster, within } from "./Cluster.ts"
 import type { Member } from "./Member.ts"
 import { drawTimes, type FaultCounts, processFaultsOf, type Strand, strand } from "./nemesis.ts"

@@ -5,8 +5,7 @@
  */
 import { readFileSync } from "node:fs"
 import { connect, type Kv } from "@reefkv/client"
-import { History, Timestamps } from "@reefkv/sim/checkers"
-import { Rng } from "@reefkv/sim/rng"
+import { History, Rng, Timestamps } from "@reefkv/sim"
 import { Effect } from "effect"
 import { administrationStrand, splitTransactional } from "./administration.ts"
 import { Bank } from "./Bank.ts"

@@ -1,7 +1,6 @@
 /** Requests timestamps from the scheduler, a few at a time on one stream, and opens a new stream when that fails. */
-import { makeGrpcChannel, type RequestStream } from "@reefkv/grpc"
-import type { Timestamps } from "@reefkv/sim/checkers"
-import type { Rng } from "@reefkv/sim/rng"
+import { makeGrpcChannel, type RequestStream } from "@reefkv/rpc"
+import type { Rng, Timestamps } from "@reefkv/sim"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -1,6 +1,6 @@
 /** The exit code passes through two processes: the store's and the node's. */
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"
+import { freeAddresses, makeWorkplace } from "@reefkv/node/testing"
 import { expectFailedStop } from "./failingSyncs.ts"
 import { tracedTest } from "./tracedTest.ts"
 

@@ -2,9 +2,9 @@
 import { expect } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 
-const reefkv = join(import.meta.dir, "../../packages/reefkv/src/cli/reefkv.ts")
+const reefkv = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 /** A running store syncs each SQLite file once, when it writes this row to it. That sync must succeed, and precede the stop. */
 export const openMark = "journal_record"

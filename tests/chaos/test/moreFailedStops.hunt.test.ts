@@ -1,7 +1,7 @@
 /** As failedStop.system.test.ts, for the other ways to run a store. It starts several servers, so it belongs to `hunt`. */
 import { expect } from "bun:test"
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"
+import { freeAddresses, makeWorkplace } from "@reefkv/node/testing"
 import { expectFailedStop, openMark, start } from "./failingSyncs.ts"
 import { tracedTest } from "./tracedTest.ts"
 

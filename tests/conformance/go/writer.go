@@ -1,4 +1,4 @@
-// Appends values to lists, as ordered by conformance/serializable.ts, with client-go's ordinary transactions. It reads one order
+// Appends values to lists, as ordered by tests/conformance/serializable.ts, with client-go's ordinary transactions. It reads one order
 // from each line of its standard input, and runs the orders concurrently. Each answer is a line that begins with "answer ".
 package main
 

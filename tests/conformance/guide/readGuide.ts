@@ -5,11 +5,11 @@
 
 import { chmod, copyFile, mkdir, readFile } from "node:fs/promises"
 import { dirname, join } from "node:path"
-import { commandOf } from "@reefkv/process/testing"
-import { scaled } from "../../packages/process/src/testing/deadlines.ts"
+import { commandOf } from "@reefkv/node/testing"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import type { Language } from "../programs.ts"
 
-const root = join(import.meta.dir, "../..")
+const root = join(import.meta.dir, "../../..")
 /** With empty caches, `go test` first analyses all dependencies. */
 const timeoutMs = scaled(900_000)
 

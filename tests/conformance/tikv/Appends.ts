@@ -1,8 +1,8 @@
 /** Serializable transactions that read rows and append unique words to them, recorded for `findAnomaly`. */
 import { collection, type Database, KvError, type Transaction } from "reefkv"
 import { z } from "zod"
-import type { Step, TransactionRecord } from "../../packages/sim/src/checkers/isolation.ts"
-import type { Rng } from "../../packages/sim/src/rng/index.ts"
+import type { Rng } from "../../../packages/sim/src/index.ts"
+import type { Step, TransactionRecord } from "../../sim/src/checkers/isolation.ts"
 
 export const lists = collection("lists", { key: [Number], value: z.object({ words: z.string() }) })
 

@@ -1,6 +1,6 @@
 /** PD's HTTP API, which ReefKV's scheduler serves too. */
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 
 export interface PdRegion {
   readonly id: number

@@ -14,7 +14,7 @@ import {
   makeWorkplace,
   type RealProcess,
   spawnProcess
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 import { PdApi, pemFiles, request, until } from "./PdApi.ts"
 
 /** Keys of a configuration file with their sections, such as `storage.api-version`. */
@@ -246,7 +246,7 @@ export class TikvCluster implements AsyncDisposable {
       name: "scheduler",
       address: this.address,
       logFolder: join(folder, "log"),
-      main: join(import.meta.dir, "../../apps/scheduler/src/main.ts"),
+      main: join(import.meta.dir, "../../../apps/scheduler/src/main.ts"),
       flags: { "server.addr": this.address, "storage.data-dir": join(folder, "data"), ...flags },
       probe: () => this.api.call("v1/members")
     })

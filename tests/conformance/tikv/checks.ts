@@ -1,6 +1,6 @@
 /** Runs the checks of one part, and prints a line for each. */
 import { inspect } from "node:util"
-import { scaled } from "../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 
 /** It only catches a hang. */
 const checkTimeoutMs = 300_000

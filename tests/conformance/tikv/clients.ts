@@ -1,9 +1,9 @@
 /** The clusters of the checks, and the library and `ctl` as their clients. */
 import { equal } from "node:assert/strict"
 import { join } from "node:path"
-import { flagArgs, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { flagArgs, type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import { type ConnectOptions, connect, type Database } from "reefkv"
-import { scaled } from "../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { pemFiles, waitTimeoutMs } from "./PdApi.ts"
 import { type Settings, TikvCluster, type TikvOptions } from "./TikvCluster.ts"
 
@@ -50,7 +50,7 @@ export const startCtl = ({ address, options, workplace }: TikvCluster, ...args: 
   const tls = options.certificates === undefined ? {} : pemFiles(options.certificates, "client")
   return spawnProcess({
     name: `ctl ${args.join(" ")}`,
-    main: join(import.meta.dir, "../../apps/ctl/src/main.ts"),
+    main: join(import.meta.dir, "../../../apps/ctl/src/main.ts"),
     args: [...flagArgs({ pd: address, ...tls }), ...args],
     cwd: workplace.directory
   })

@@ -1,6 +1,6 @@
 /** `bun run conformance tikv [PART...]`: runs each part in a process of its own, which starts the clusters that it needs. */
 import { join } from "node:path"
-import { inheritOrBuildTestExecutable } from "../../scripts/testExecutable.ts"
+import { inheritOrBuildTestExecutable } from "../../../scripts/testExecutable.ts"
 import { serverNames, whyNoTikv } from "./TikvCluster.ts"
 
 /** The file in parts/, and its arguments. */

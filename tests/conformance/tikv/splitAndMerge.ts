@@ -1,7 +1,7 @@
 /** Keeps splitting regions at keys that are in use, and merging them again. */
 import { ok } from "node:assert/strict"
 import { hex, makeKeyCodec } from "@reefkv/wire"
-import { Rng } from "../../packages/sim/src/rng/index.ts"
+import { Rng } from "../../../packages/sim/src/index.ts"
 import { connectTo } from "./clients.ts"
 import type { TikvCluster } from "./TikvCluster.ts"
 

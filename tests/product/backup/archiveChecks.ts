@@ -1,6 +1,6 @@
 /** What the tests ask a backup. */
-import { awaitCondition } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { look } from "./shop.ts"
 
 export const rowsIn = async (archive, options = {}) => {

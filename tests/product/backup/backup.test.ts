@@ -2,8 +2,8 @@ import { afterAll, expect, test } from "bun:test"
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { collection, open, queue, unchecked } from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import { collection, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-backup-"))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -1,8 +1,8 @@
 /** How a durable standby gets the writes that its holder has acknowledged, on virtual time. */
 import { expect, test } from "bun:test"
-import { logName, readTimeline, restoreAt } from "@reefkv/backup/internal"
+import { logName, readTimeline, restoreAt } from "@reefkv/backup"
 import { Effect, Fiber, Latch, Stream } from "effect"
-import { mergeBlock } from "../../../backup/src/writer/mergeBlock.ts"
+import { mergeBlock } from "../../../packages/backup/src/writer/mergeBlock.ts"
 import { failedRead, inWorld, moment, namesIn, openStore, until } from "../writerWorld.ts"
 import { isRunning, msOf, soon, startDurable } from "./durableWorld.ts"
 

@@ -3,9 +3,9 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { startStandIn } from "@reefkv/archive/internal/testing"
-import { freeAddresses } from "@reefkv/process/testing"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { freeAddresses } from "@reefkv/node/testing"
+import { startStandIn } from "../../../packages/backup/src/archive/testing/standIn.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-clouds-"))
 afterAll(() => rmSync(root, { recursive: true }))

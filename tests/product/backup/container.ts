@@ -1,6 +1,6 @@
 /** A container that takes orders until SIGTERM, and prints each one that was acknowledged. */
 import { setTimeout as sleep } from "node:timers/promises"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 export const orders = collection("orders", { key: [String], value: unchecked<{ by: string }>(), index: ["by"] })
 

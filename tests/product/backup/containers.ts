@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 
 /** Starts container.ts with the programs of `makePrograms`. */
 export const startContainer = (programs, name: string, backup: object, { callers = 4, directory = name } = {}) => {

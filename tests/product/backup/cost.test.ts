@@ -1,10 +1,9 @@
 /** What a continuous backup does to need few requests and few bytes. */
 import { expect, test } from "bun:test"
-import { ArchiveError } from "@reefkv/archive/internal"
-import { logName, readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup/internal"
-import { findBackupProblem, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { ArchiveError, logName, readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup"
+import { findBackupProblem, parseBackupReport } from "@reefkv/wire"
 import { Effect } from "effect"
-import { checkBackup } from "../../src/backup/checkBackup.ts"
+import { checkBackup } from "../../../packages/reefkv/src/backup/checkBackup.ts"
 import { addRawCopy } from "../restore/rawCopy.ts"
 import {
   baseFolders,

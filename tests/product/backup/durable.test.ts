@@ -1,6 +1,5 @@
 /** `backup: { durable: true }` on virtual time. The simulator's workload `durable` adds random faults. */
 import { expect, test } from "bun:test"
-import { within } from "@reefkv/archive/internal"
 import {
   embeddedEndpoint,
   Handover,
@@ -8,11 +7,12 @@ import {
   logName,
   readTimeline,
   restoreIfEmpty,
-  verifyArchive
-} from "@reefkv/backup/internal"
+  verifyArchive,
+  within
+} from "@reefkv/backup"
 import { Clock, Effect, Fiber, Stream } from "effect"
-import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/internal/index.ts"
+import { makeClients } from "../../../packages/client/src/index.ts"
+import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import {
   dayMs,
   gated,

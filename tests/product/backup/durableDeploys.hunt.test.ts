@@ -1,7 +1,8 @@
 /** Twenty overlapping deploys with `durable` on a real S3 server, with kills, freezes and outages. It prints the pauses of the writes. */
 import { expect, test } from "bun:test"
-import { minioPath, startMinio, startProxy, withMinio } from "@reefkv/archive/internal/testing"
-import { open } from "../../src/index.ts"
+import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
+import { startProxy } from "../../../packages/backup/src/archive/testing/proxy.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { makePrograms } from "./programs.ts"

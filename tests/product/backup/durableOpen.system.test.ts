@@ -3,8 +3,8 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { startStandIn } from "@reefkv/archive/internal/testing"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { startStandIn } from "../../../packages/backup/src/archive/testing/standIn.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-durable-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -22,7 +22,7 @@ const backupIn = ({ credentials, endpoint }) => {
 
 /** Another process that has the directory open. */
 const openElsewhere = async (directory, options) => {
-  const program = `const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))})
+  const program = `const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../../packages/reefkv/src/index.ts"))})
     await open(${JSON.stringify(directory)}, { ...${JSON.stringify(options)}, onEvent() {} })
     console.log("open")
     process.stdin.resume()`

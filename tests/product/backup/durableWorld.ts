@@ -1,6 +1,5 @@
 /** Durable databases on virtual time. */
-import { within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty, within } from "@reefkv/backup"
 import { Clock, Effect } from "effect"
 import { dayMs, gated, openStore, viewOf } from "../writerWorld.ts"
 

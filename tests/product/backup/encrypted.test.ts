@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test"
 import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { folderOpener, openLocation, verifyArchive } from "@reefkv/backup/internal"
+import { folderOpener, openLocation, verifyArchive } from "@reefkv/backup"
 import { Effect } from "effect"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { makePrograms } from "./programs.ts"
 

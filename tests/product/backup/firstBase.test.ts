@@ -1,6 +1,6 @@
 /** An archive whose writer has not completed its first base. */
 import { expect, test } from "bun:test"
-import { restoreIfEmpty, verifyArchive } from "@reefkv/backup/internal"
+import { restoreIfEmpty, verifyArchive } from "@reefkv/backup"
 import { Effect, Fiber } from "effect"
 import { gated, inWorld, keysAt, namesIn, openStore, problemOf, startWriter, until, viewOf } from "../writerWorld.ts"
 

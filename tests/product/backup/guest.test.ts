@@ -1,7 +1,7 @@
 /** A guest of a directory asks the writer of its owner for a flush. */
 import { expect, test } from "bun:test"
 import { mkdirSync } from "node:fs"
-import { keepDirectoryBackup } from "@reefkv/backup/internal"
+import { keepDirectoryBackup } from "@reefkv/backup"
 import { Effect } from "effect"
 import { dayMs, inWorld, keysAt } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"

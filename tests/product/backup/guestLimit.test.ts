@@ -1,9 +1,9 @@
 /** How long a guest of a directory waits for the flush of its owner. */
 import { expect, test } from "bun:test"
 import { mkdirSync } from "node:fs"
-import { keepDirectoryBackup } from "@reefkv/backup/internal"
+import { keepDirectoryBackup } from "@reefkv/backup"
 import { Duration, Effect } from "effect"
-import { OverlapProbe } from "../../../archive/src/s3/OverlapProbe.ts"
+import { OverlapProbe } from "../../../packages/backup/src/archive/s3/OverlapProbe.ts"
 import { dayMs, inWorld, keysAt } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"
 

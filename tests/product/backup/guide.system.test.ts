@@ -1,7 +1,7 @@
 /** The story of guideStory.ts with a directory. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
-import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
+import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
 import { argumentsWith, blockWith, expectNoSecret, secretsOf, shopOf, tell, timeoutMs } from "./guideStory.ts"
 import { makePrograms } from "./programs.ts"
 

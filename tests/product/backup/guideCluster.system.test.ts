@@ -1,8 +1,8 @@
 /** The story of guideStory.ts with three nodes. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
-import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
+import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
 import { argumentsWith, expectNoSecret, secretsOf, shopOf, tell, timeoutMs } from "./guideStory.ts"
 import { makePrograms } from "./programs.ts"
 

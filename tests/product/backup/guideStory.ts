@@ -5,12 +5,12 @@
 import { expect } from "bun:test"
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 
 export const timeoutMs = 240_000
 const loadMs = 1_500
 const guide = ["backup", "restore"]
-  .map((name) => readFileSync(join(import.meta.dir, `../../../../docs/guide/${name}.md`), "utf8"))
+  .map((name) => readFileSync(join(import.meta.dir, `../../../docs/guide/${name}.md`), "utf8"))
   .join("")
 const blocks = [...guide.matchAll(/^```\w+\n(.*?)^```$/gms)].map(([, text]) => text.replaceAll(/ \\\n +/g, " ").trim())
 export const blockWith = (part) => blocks.find((text) => text.includes(part))
@@ -19,7 +19,7 @@ export const argumentsWith = (part) => blockWith(part).split(" ").slice(1)
 /** `opening` makes `db`. */
 export const shopOf = (programs, opening) => {
   mkdirSync(programs.at("node_modules"))
-  symlinkSync(join(import.meta.dir, "../.."), programs.at("node_modules/reefkv"))
+  symlinkSync(join(import.meta.dir, "../../../packages/reefkv"), programs.at("node_modules/reefkv"))
   const program = `${opening}
     import { orders, steps } from ${JSON.stringify(join(import.meta.dir, "shop.ts"))}
     if (process.argv[2] === "undo") { ${blockWith('open("before.db")')} }

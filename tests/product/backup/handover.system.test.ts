@@ -1,9 +1,9 @@
 /** The handover of an archive through `open`: collections, housekeeping, guests and encryption. */
 import { expect, test } from "bun:test"
 import { cpSync, writeFileSync } from "node:fs"
-import { awaitCondition } from "@reefkv/process/testing"
-import { collection, open, queue, unchecked } from "../../src/index.ts"
-import driver from "../../src/unstorage.ts"
+import { awaitCondition } from "@reefkv/node/testing"
+import { collection, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import driver from "../../../packages/reefkv/src/unstorage.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { nextAnswer } from "./holderAnswers.ts"

@@ -1,16 +1,17 @@
 /** Databases with `restoreIfEmpty` that overlap on one archive. The simulator's workload `deploys` adds crashes and faults. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive, within } from "@reefkv/archive/internal"
 import {
   embeddedEndpoint,
   Handover,
   keepBackup,
   logName,
+  makeMemoryArchive,
   markRestored,
   readTimeline,
   restoreAt,
-  restoreIfEmpty
-} from "@reefkv/backup/internal"
+  restoreIfEmpty,
+  within
+} from "@reefkv/backup"
 import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
 import {
   dayMs,

@@ -1,6 +1,6 @@
 /** All cases of the sweep in handoverSweep.ts. */
 import { expect, test } from "bun:test"
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { accidents, casesOf, failuresOf } from "./handoverSweep.ts"
 
 test.each(inPart(accidents.flatMap((accident) => [true, false].map((isDurable) => [accident, isDurable] as const))))(

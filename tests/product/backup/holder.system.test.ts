@@ -1,7 +1,7 @@
 /** Background work in a deploy, and `flushBackup`, through `open`. */
 import { expect, test } from "bun:test"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { open, queue, unchecked } from "../../src/index.ts"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
+import { open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { orders } from "./container.ts"
 import { holderIn, nextAnswer } from "./holderAnswers.ts"
 import { makePrograms } from "./programs.ts"

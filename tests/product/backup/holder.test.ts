@@ -1,7 +1,6 @@
 /** When a holder keeps its archive, and what both sides of a handover report. */
 import { expect, test } from "bun:test"
-import { within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty } from "@reefkv/backup/internal"
+import { embeddedEndpoint, Handover, keepBackup, readTimeline, restoreIfEmpty, within } from "@reefkv/backup"
 import { Clock, Duration, Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { dayMs, inWorld, keysAt, openStore, until, viewOf } from "../writerWorld.ts"
 

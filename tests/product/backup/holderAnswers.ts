@@ -1,6 +1,6 @@
 /** Reads what the holder has written into the folder `archive` of `makePrograms`. */
-import { openLocation, readTimeline } from "@reefkv/backup/internal"
-import { awaitCondition } from "@reefkv/process/testing"
+import { openLocation, readTimeline } from "@reefkv/backup"
+import { awaitCondition } from "@reefkv/node/testing"
 import { Effect } from "effect"
 
 export const holderIn = async ({ at }, access = {}) =>

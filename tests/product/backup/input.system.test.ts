@@ -1,8 +1,8 @@
 /** All commands read a location by the same rule, and repeat no secret. */
 import { expect, test } from "bun:test"
 import { existsSync, readdirSync } from "node:fs"
-import { freeAddresses } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { freeAddresses } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { makePrograms } from "./programs.ts"
 
 test("the commands refuse a mistyped URL, expand ~, and show no key or password", async () => {

@@ -1,6 +1,6 @@
 /** A last flush that fails is reported only if the archive may lack an acknowledged write. */
 import { expect, test } from "bun:test"
-import { keepDirectoryBackup } from "@reefkv/backup/internal"
+import { keepDirectoryBackup } from "@reefkv/backup"
 import { Effect } from "effect"
 import { dayMs, gated, inWorld } from "../writerWorld.ts"
 

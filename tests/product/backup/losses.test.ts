@@ -1,6 +1,6 @@
 /** The writer of a continuous backup, with an archive that loses objects or never answers. */
 import { expect, test } from "bun:test"
-import { logName, readTimeline } from "@reefkv/backup/internal"
+import { logName, readTimeline } from "@reefkv/backup"
 import { Clock, Effect, Fiber } from "effect"
 import {
   baseFolders,

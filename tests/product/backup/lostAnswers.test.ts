@@ -1,9 +1,8 @@
 /** Uploads whose answers are lost, and the pauses of a durable database after a failure. */
 import { expect, test } from "bun:test"
-import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
-import { readBase } from "@reefkv/backup/internal"
+import { ArchiveError, makeMemoryArchive, readBase } from "@reefkv/backup"
 import { Effect } from "effect"
-import { writeBase } from "../../../backup/src/base/writeBase.ts"
+import { writeBase } from "../../../packages/backup/src/base/writeBase.ts"
 import { inWorld, keysAt, namesIn, startWriter, typesOf } from "../writerWorld.ts"
 import { msOf, startDurable } from "./durableWorld.ts"
 

@@ -1,6 +1,6 @@
 /** A writer whose store is damaged, or lacks commits that the scheduler's records say were sent. */
 import { expect, test } from "bun:test"
-import { readLogObject, readTimeline } from "@reefkv/backup/internal"
+import { readLogObject, readTimeline } from "@reefkv/backup"
 import { KvError } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

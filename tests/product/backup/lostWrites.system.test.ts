@@ -3,8 +3,8 @@ import { expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openByteStore } from "@reefkv/embedded/internal"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { open as openByteStore } from "@reefkv/embedded"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })
 const pageBytes = 4_096

@@ -3,16 +3,16 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { type Minio, minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
-import { makePdClient } from "@reefkv/client/internal"
-import { startLocalCluster } from "@reefkv/process"
-import { commandOf, freeAddresses, quickStoreFlags } from "@reefkv/process/testing"
+import { makePdClient } from "@reefkv/client"
+import { startLocalCluster } from "@reefkv/node"
+import { commandOf, freeAddresses, quickStoreFlags } from "@reefkv/node/testing"
 import { etcdserverpb, resource_manager, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { callEtcd } from "../../../backup/src/endpoint/schedulerCalls.ts"
-import { filesIn, makeCertificateSet } from "../../../grpc/src/certificates/index.ts"
-import { signToken } from "../../../grpc/src/tokens/index.ts"
-import { collection, connect, open, unchecked } from "../../src/index.ts"
+import { type Minio, minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
+import { callEtcd } from "../../../packages/backup/src/endpoint/schedulerCalls.ts"
+import { collection, connect, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { filesIn, makeCertificateSet } from "../../../packages/rpc/src/grpc/certificates/index.ts"
+import { signToken } from "../../../packages/rpc/src/index.ts"
 
 const timeoutMs = 120_000
 const root = mkdtempSync(join(tmpdir(), "reefkv-manual-"))
@@ -151,7 +151,7 @@ describe.skipIf(minioPath === undefined)(withMinio("a manual backup in S3"), () 
   afterAll(() => minio?.stop(), timeoutMs)
 
   const ctl = async (directory: string, ...args: Array<string>) => {
-    const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+    const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     const child = Bun.spawn([...commandOf(main), "ctl", "--data", at(directory), ...args], {
       env: { ...process.env, ...minio.env },
       stderr: "pipe"

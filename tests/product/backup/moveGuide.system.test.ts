@@ -1,11 +1,11 @@
 /** Plays docs/guide/move-to-tikv.md: a node with a busy program moves to the strict front, which fails on a forbidden request. */
 
 import { expect, test } from "bun:test"
-import { freeAddresses } from "@reefkv/process/testing"
-import { startTikv } from "../../../client/test/tikv/startTikv.ts"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { runAt } from "../../../ctl/test/support/runCtl.ts"
-import { collection, connect, queue, unchecked } from "../../src/index.ts"
+import { freeAddresses } from "@reefkv/node/testing"
+import { startTikv } from "../../../packages/client/test/tikv/startTikv.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
+import { collection, connect, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { Reader } from "../guide/Reader.ts"
 import { makePrograms } from "./programs.ts"
 

@@ -1,9 +1,9 @@
 /** The option `backup` of an embedded database, with an archive in a folder. */
 import { expect, test } from "bun:test"
 import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
-import { readReports } from "@reefkv/backup/internal/reports"
-import { BackupAlarm } from "../../src/backup/BackupAlarm.ts"
-import { open } from "../../src/index.ts"
+import { readReports } from "@reefkv/backup/reports"
+import { BackupAlarm } from "../../../packages/reefkv/src/backup/BackupAlarm.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"

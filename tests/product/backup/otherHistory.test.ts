@@ -1,10 +1,9 @@
 /** A copy of a directory gives the same Raft log indexes to other writes, so no backup may trust an index alone. */
 import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync } from "node:fs"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { forgetHandovers, readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup/internal"
+import { forgetHandovers, makeMemoryArchive, readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup"
 import { Effect, Stream } from "effect"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { gated, inWorld, namesIn, openStore, startWriter, until } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"

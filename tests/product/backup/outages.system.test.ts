@@ -1,8 +1,8 @@
 /** An archive that stays away until `close` or `open` gives up. These tests wait for real timeouts. */
 import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { silentServer } from "../restore/silentServer.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"

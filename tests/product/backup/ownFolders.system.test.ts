@@ -3,13 +3,13 @@
 import { expect, test } from "bun:test"
 import { mkdirSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { runAt, startAt } from "../../../ctl/test/support/runCtl.ts"
-import { connect } from "../../src/index.ts"
+import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { runAt, startAt } from "../../../packages/ctl/test/support/runCtl.ts"
+import { connect } from "../../../packages/reefkv/src/index.ts"
 import { statusWith } from "./archiveChecks.ts"
 
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 const ofNodes = "/proc/self/cwd/archive"
 
 test.if(process.platform === "linux")(

@@ -1,15 +1,15 @@
 /** `db.flushBackup()` under TiKV's PD. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { answerFlushes } from "@reefkv/backup/internal"
-import { requestFlush } from "@reefkv/backup/internal/reports"
-import { awaitCondition, makeWorkplace } from "@reefkv/process/testing"
+import { answerFlushes } from "@reefkv/backup"
+import { requestFlush } from "@reefkv/backup/reports"
+import { awaitCondition, makeWorkplace } from "@reefkv/node/testing"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { recordsBy } from "../../../backup/src/endpoint/BackupRecords.ts"
-import { startTikv } from "../../../client/test/tikv/startTikv.ts"
-import { startAt } from "../../../ctl/test/support/runCtl.ts"
-import { connect, open } from "../../src/index.ts"
+import { recordsBy } from "../../../packages/backup/src/endpoint/BackupRecords.ts"
+import { startTikv } from "../../../packages/client/test/tikv/startTikv.ts"
+import { startAt } from "../../../packages/ctl/test/support/runCtl.ts"
+import { connect, open } from "../../../packages/reefkv/src/index.ts"
 
 test("flushBackup makes `ctl backup --follow` send its commits before the interval ends", async () => {
   await using workplace = makeWorkplace()

@@ -1,10 +1,10 @@
 /** What `open` checks with the option `backup` but without `restoreIfEmpty`, and without the option. */
 import { expect, test } from "bun:test"
 import { existsSync, readdirSync, rmSync } from "node:fs"
-import { embeddedEndpoint, forgetHandovers } from "@reefkv/backup/internal"
-import { open as openByteStore } from "@reefkv/embedded/internal"
+import { embeddedEndpoint, forgetHandovers } from "@reefkv/backup"
+import { open as openByteStore } from "@reefkv/embedded"
 import { Effect } from "effect"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { orders } from "./container.ts"
 import { makePrograms } from "./programs.ts"

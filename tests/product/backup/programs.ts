@@ -1,8 +1,8 @@
 /** Starts the command `reefkv` and other programs in a temporary directory, and ends them with the test. */
 import { join } from "node:path"
-import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 
-const command = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const command = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 export const makePrograms = (env = {}) => {
   const workplace = makeWorkplace()

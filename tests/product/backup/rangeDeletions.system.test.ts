@@ -1,12 +1,11 @@
 /** The continuous backup of a cluster of three stores, while a client of TiKV deletes a range that spans two regions. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { connectEndpoint, restoreAt, runWriter } from "@reefkv/backup/internal"
+import { connectEndpoint, makeMemoryArchive, restoreAt, runWriter } from "@reefkv/backup"
 import { connect } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { makeRealCluster, untilRegions } from "../../../client/test/RealCluster.ts"
-import { makeGrpcChannel } from "../../../grpc/src/index.ts"
+import { makeRealCluster, untilRegions } from "../../../packages/client/test/RealCluster.ts"
+import { makeGrpcChannel } from "../../../packages/rpc/src/index.ts"
 import { openStore } from "../writerWorld.ts"
 
 const story = Effect.gen(function* () {

@@ -1,6 +1,6 @@
 /** Raw writes reach the log as soon as commits do, and what they cost does not depend on the unchanged raw keys. */
 import { expect, test } from "bun:test"
-import { readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup/internal"
+import { readTimeline, restoreAt, runWriter, verifyArchive } from "@reefkv/backup"
 import { Effect, Stream } from "effect"
 import {
   baseFolders,

@@ -1,6 +1,6 @@
 /** A database that was restored from an archive, and then writes to it. */
 import { expect, test } from "bun:test"
-import { logName, restoreAt, restoreIfEmpty } from "@reefkv/backup/internal"
+import { logName, restoreAt, restoreIfEmpty } from "@reefkv/backup"
 import { Effect } from "effect"
 import { gated, inWorld, keysAt, moment, openStore, problemOf, startWriter, typesOf, until } from "../writerWorld.ts"
 

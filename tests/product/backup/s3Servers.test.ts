@@ -1,14 +1,13 @@
 /** S3 servers and proxies with known faults, behind a replaced `fetch`. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { randomBytes } from "node:crypto"
-import { createOrRecognize, openArchive } from "@reefkv/archive/internal"
-import { checkDurableArchive, keepBackup } from "@reefkv/backup/internal"
-import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { checkDurableArchive, createOrRecognize, keepBackup, openArchive } from "@reefkv/backup"
+import { parseBackupReport } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import { TestClock } from "effect/testing"
-import { OverlapProbe } from "../../../archive/src/s3/OverlapProbe.ts"
-import { partBytes } from "../../../archive/src/s3/upload.ts"
-import { BackupAlarm, statusOf } from "../../src/backup/BackupAlarm.ts"
+import { OverlapProbe } from "../../../packages/backup/src/archive/s3/OverlapProbe.ts"
+import { partBytes } from "../../../packages/backup/src/archive/s3/upload.ts"
+import { BackupAlarm, statusOf } from "../../../packages/reefkv/src/backup/BackupAlarm.ts"
 import { dayMs, inWorld, keysAt, problemOf, startWriter } from "../writerWorld.ts"
 
 afterEach(() => mock.restore())

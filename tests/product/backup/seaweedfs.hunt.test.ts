@@ -1,11 +1,11 @@
 /** SeaweedFS 4.09 accepts two overlapping conditional uploads, and 4.18 does not. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { openArchive, readWhole } from "@reefkv/archive/internal"
-import { freeAddresses } from "@reefkv/process/testing"
+import { openArchive, readWhole } from "@reefkv/backup"
+import { freeAddresses } from "@reefkv/node/testing"
 import { $ } from "bun"
 import { Effect, Stream } from "effect"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { scratch } from "../salvage/support.ts"
 import { portCount, startSeaweedfs } from "./seaweedfs.ts"
 

@@ -1,7 +1,7 @@
 /** A real SeaweedFS on loopback, with the empty bucket `backups`. */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { openArchive } from "@reefkv/archive/internal"
+import { openArchive } from "@reefkv/backup"
 import { Effect, Schedule } from "effect"
 
 const portFlags = ["s3", "master", "volume", "filer"].flatMap((part) => [`${part}.port`, `${part}.port.grpc`])

@@ -1,5 +1,5 @@
 /** A process that shares a directory. Arguments: the directory, and the archive if it has the option. It prints its events. */
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { order } from "./shop.ts"
 
 const [directory, to] = process.argv.slice(2)

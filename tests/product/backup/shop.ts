@@ -1,5 +1,5 @@
 /** The application of the tests of continuous backups. Each function prints its result as a line of JSON. */
-import { collection, unchecked } from "../../src/index.ts"
+import { collection, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 export const orders = collection("orders", { key: [Number], value: unchecked<{ atMs: number }>() })
 

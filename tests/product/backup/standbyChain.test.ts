@@ -1,10 +1,10 @@
 /** A database shows only states of its log's hash chain, and appends only to the state at the chain's end. */
 import { expect, test } from "bun:test"
-import { logName, readLogObject, readTimeline, restoreAt } from "@reefkv/backup/internal"
+import { logName, readLogObject, readTimeline, restoreAt } from "@reefkv/backup"
 import { KvError } from "@reefkv/client"
 import { composeTimestamp } from "@reefkv/wire"
 import { Duration, Effect, Fiber, Latch } from "effect"
-import { encodeLogObject } from "../../../backup/src/log/LogObject.ts"
+import { encodeLogObject } from "../../../packages/backup/src/log/LogObject.ts"
 import { inWorld, moment, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
 import { away, lastNumberIn, restoredKeys, startLinked } from "./standbyWorld.ts"
 

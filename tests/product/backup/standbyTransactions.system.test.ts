@@ -3,8 +3,8 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { startStandIn } from "@reefkv/archive/internal/testing"
-import { collection, open, queue, unchecked } from "../../src/index.ts"
+import { startStandIn } from "../../../packages/backup/src/archive/testing/standIn.ts"
+import { collection, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-standby-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -26,7 +26,7 @@ test("transactions of an owner and of a guest see each acknowledged write", asyn
   const backup = { to: join(root, "reads-archive"), durable: true }
   await using holder = await startHolder(backup)
   await using owner = await open(join(root, "reads"), { backup, onEvent })
-  const program = `const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))})
+  const program = `const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../../packages/reefkv/src/index.ts"))})
     await open(${JSON.stringify(join(root, "shared"))}, { backup: ${JSON.stringify(backup)}, onEvent() {} })
     console.log("open")
     process.stdin.resume()`

@@ -1,6 +1,5 @@
 /** Databases with `restoreIfEmpty` on virtual time, whose requests to the archive a test can delay or fail. */
-import { ArchiveError, within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, restoreAt, restoreIfEmpty } from "@reefkv/backup/internal"
+import { ArchiveError, embeddedEndpoint, Handover, keepBackup, restoreAt, restoreIfEmpty, within } from "@reefkv/backup"
 import { Effect, Exit, Scope, Stream } from "effect"
 import { dayMs, namesIn, openStore, viewOf } from "../writerWorld.ts"
 

@@ -1,8 +1,8 @@
 /** A clean stop or close under load leaves every acknowledged write in the archive, or fails. */
 import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { connect, open, queue, unchecked } from "../../src/index.ts"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
+import { connect, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 180_000

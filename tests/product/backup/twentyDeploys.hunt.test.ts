@@ -1,8 +1,8 @@
 /** Twenty overlapping deploys under load on a real S3 server. It prints the acknowledged rows that are missing afterwards. */
 import { expect, test } from "bun:test"
-import { minioPath, startMinio, withMinio } from "@reefkv/archive/internal/testing"
-import { awaitCondition } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition } from "@reefkv/node/testing"
+import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { makePrograms } from "./programs.ts"

@@ -1,7 +1,6 @@
 /** A writer takes a base if a store cannot tell whether its history was lost: docs/internals/feed-history.md. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { restoreAt } from "@reefkv/backup/internal"
+import { makeMemoryArchive, restoreAt } from "@reefkv/backup"
 import { Effect } from "effect"
 import { virtualStore } from "../virtualStore.ts"
 import { openStore, startWriter, until } from "../writerWorld.ts"

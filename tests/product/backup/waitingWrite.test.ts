@@ -3,8 +3,7 @@
  * the new holder continues the log, however late the writer's feed starts.
  */
 import { expect, test } from "bun:test"
-import { within } from "@reefkv/archive/internal"
-import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty } from "@reefkv/backup/internal"
+import { embeddedEndpoint, Handover, keepBackup, restoreIfEmpty, within } from "@reefkv/backup"
 import { Effect, Fiber } from "effect"
 import { dayMs, inWorld, keysAt, openStore, viewOf } from "../writerWorld.ts"
 

@@ -1,9 +1,9 @@
 import { expect } from "bun:test"
 import { mkdtempSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { startStandIn } from "@reefkv/archive/internal/testing"
-import { spawnProcess } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { spawnProcess } from "@reefkv/node/testing"
+import { startStandIn } from "../../../packages/backup/src/archive/testing/standIn.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 /** Checks that a built command `reefkv` has the AWS SDK: it makes backups with a container's role and with a web identity. */
 export const backUpWithRoles = async ([main, ...first]: ReadonlyArray<string>, parent: string): Promise<void> => {

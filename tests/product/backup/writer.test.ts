@@ -2,15 +2,16 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { ArchiveError, makeMemoryArchive } from "@reefkv/archive/internal"
 import {
+  ArchiveError,
   forgetArchive,
   logName,
+  makeMemoryArchive,
   markRestored,
   readLogObject,
   readTimeline,
   restorableOf
-} from "@reefkv/backup/internal"
+} from "@reefkv/backup"
 import { KvError } from "@reefkv/client"
 import { composeTimestamp, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
 import { Clock, Effect, Random } from "effect"

@@ -1,8 +1,8 @@
 /** The writer moves with the owner of a directory and with the leader of the schedulers, and its absence is noticed. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { following, rowsIn, statusWith } from "./archiveChecks.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"

@@ -3,8 +3,8 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { type BetterAuthOptions, type BetterAuthPlugin, betterAuth } from "better-auth"
 import type { Where } from "better-auth/adapters"
 import { admin, organization, username } from "better-auth/plugins"
-import { reefkvAdapter } from "../../src/betterAuth.ts"
-import { type Database, type DatabaseEvent, open } from "../../src/index.ts"
+import { reefkvAdapter } from "../../../packages/reefkv/src/betterAuth.ts"
+import { type Database, type DatabaseEvent, open } from "../../../packages/reefkv/src/index.ts"
 
 type Row = { id: string } & Record<string, unknown>
 type Schema = NonNullable<BetterAuthPlugin["schema"]>

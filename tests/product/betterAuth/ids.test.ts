@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { reefkvAdapter } from "../../src/betterAuth.ts"
-import { type Database, open } from "../../src/index.ts"
+import { reefkvAdapter } from "../../../packages/reefkv/src/betterAuth.ts"
+import { type Database, open } from "../../../packages/reefkv/src/index.ts"
 
 const adapterOf = (db: Database, generateId: "serial" | "uuid") =>
   reefkvAdapter(db)({ advanced: { database: { generateId } } })

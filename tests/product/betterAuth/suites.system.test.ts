@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test"
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import manifest from "../../package.json" with { type: "json" }
+import manifest from "../../../packages/reefkv/package.json" with { type: "json" }
 import { run, writeTarball } from "../installable.ts"
 import suites from "./suites/package.json" with { type: "json" }
 

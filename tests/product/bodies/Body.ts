@@ -1,5 +1,5 @@
 /** A generated function of a transaction, and the transactions of a rival beside it. */
-import { Rng } from "../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../packages/sim/src/world/Rng.ts"
 
 /** Each of these starts a region, so the keys are in three. */
 export const bounds = ["m", "w"]

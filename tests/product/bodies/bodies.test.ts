@@ -3,7 +3,7 @@
  * `REEFKV_SEED=N` begins at the seed N, and runs more seeds.
  */
 import { expect, test } from "bun:test"
-import { seedRange } from "../../../../scripts/testSeed.ts"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { runBody } from "./runBody.ts"
 
 test("overlapping calls give the results of the same calls in their order", async () => {

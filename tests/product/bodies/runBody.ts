@@ -1,6 +1,6 @@
 /** Runs the body of a seed on a new store, and compares what happens with the model. */
-import { makeKv } from "../../../client/src/facade/Kv.ts"
-import { Rng } from "../../../sim-world/src/world/Rng.ts"
+import { makeKv } from "../../../packages/client/src/facade/Kv.ts"
+import { Rng } from "../../../packages/sim/src/world/Rng.ts"
 import { StoreView } from "../commitSweep/StoreView.ts"
 import { makeWorld, type Network } from "../commitSweep/World.ts"
 import { type Body, bodyOf, bounds, type Call, keys, lockedBy, type Rival, textOf } from "./Body.ts"

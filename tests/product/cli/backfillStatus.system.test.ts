@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { z } from "zod"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-backfill-"))

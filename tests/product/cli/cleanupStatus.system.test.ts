@@ -4,10 +4,10 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
-import { expiryKey, packKey } from "@reefkv/format/internal"
+import { expiryKey, packKey } from "@reefkv/database"
+import { makeEmbeddedClient } from "@reefkv/embedded"
 import { Effect } from "effect"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "reefkv-cleanup-"))
@@ -35,7 +35,7 @@ test("the status counts the due expiries and has the figures of the store, while
 
 test("the status has the figures of a store whose owner is another process, and answers slowly", async () => {
   const program = `
-    import { open } from ${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))}
+    import { open } from ${JSON.stringify(join(import.meta.dir, "../../../packages/reefkv/src/index.ts"))}
     await open(${JSON.stringify(directory)})
     console.log("open")
     setInterval(() => Bun.sleepSync(20), 1)`

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from "bun:test"
 import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { indexOf, tuplesWith } from "@reefkv/format"
-import { awaitCondition, spawnProcess } from "@reefkv/process/testing"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { collection, connect, open, queue, unchecked } from "../../src/index.ts"
+import { indexOf, tuplesWith } from "@reefkv/database"
+import { awaitCondition, spawnProcess } from "@reefkv/node/testing"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { collection, connect, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-tools-"))
@@ -26,7 +26,7 @@ afterAll(async () => {
 })
 
 const start = (...args) =>
-  spawnProcess({ name: "reefkv", main: join(import.meta.dir, "../../src/cli/reefkv.ts"), args })
+  spawnProcess({ name: "reefkv", main: join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts"), args })
 const ctl = async (...args) => {
   const { code, lines } = await start("ctl", ...args).awaitEnd()
   return `${code} ${lines.join("\n")}`

@@ -5,9 +5,9 @@
 import { expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 const timeoutMs = 180_000
 const [host] = freeAddresses(1)
 const node = `node --data d --host ${host} --listen 127.1`

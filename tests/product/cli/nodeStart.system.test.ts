@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses, makeWorkplace } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition, freeAddresses, makeWorkplace } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 const timeoutMs = 180_000
 const probe = async (address: string, path: string, method = "GET") => {

@@ -1,11 +1,11 @@
 /** A node with several stores, each in a process of its own. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { connect } from "../../src/index.ts"
+import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { connect } from "../../../packages/reefkv/src/index.ts"
 import { runsAfterChangedRead } from "../runsAfterChangedRead.ts"
 
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 test("the stores of a node have its host, end with it, and are not left out", async () => {
   await using workplace = makeWorkplace()

@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { connect } from "../../src/index.ts"
+import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { connect } from "../../../packages/reefkv/src/index.ts"
 
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/operate.md"), "utf8")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/operate.md"), "utf8")
 // The first line of the command has all flags but the certificates, which loopback addresses do not need.
 const command = /^reefkv (node .*) \\$/m.exec(guide)[1]
 // The ports are fixed, so each run of the tests has its own addresses.

@@ -3,9 +3,9 @@ import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { networkInterfaces, tmpdir } from "node:os"
 import { join } from "node:path"
-import { commandOf } from "@reefkv/process/testing"
+import { commandOf } from "@reefkv/node/testing"
 
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 test("start does not exit with 0 if a signal stops its command", async () => {
   await using child = Bun.spawn([...commandOf(main), "start", "--stores", "1", "--", "cat"], { stdin: "pipe" })

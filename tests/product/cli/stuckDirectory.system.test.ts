@@ -4,8 +4,8 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { open, queue, unchecked } from "../../src/index.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-stuck-"))

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { commandOf, makeWorkplace } from "@reefkv/process/testing"
+import { commandOf, makeWorkplace } from "@reefkv/node/testing"
 
-const program = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 test.each([
   ["start --backup.to a --backup.key-file '' -- true", "--backup.key-file is empty"],

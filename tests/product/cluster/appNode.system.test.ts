@@ -2,15 +2,15 @@
 import { expect, test } from "bun:test"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import * as reefkv from "../../src/index.ts"
+import { awaitCondition, directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { checkReports } from "../checkReports.ts"
 import { unpack } from "../releases/archives.ts"
 import { definitions, users } from "../releases/sample.ts"
 import { runsAfterChangedRead } from "../runsAfterChangedRead.ts"
 
 const { KvError, open } = reefkv
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 const timeoutMs = 180_000
 const statusAt = async (host: string) => (await fetch(`http://${host}/status`)).json()
 const failureOf = async (opening: Promise<unknown>) => {

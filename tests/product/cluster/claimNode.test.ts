@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { nodeMark } from "../../../embedded/src/directory/engines.ts"
-import { loadClaimNode } from "../../src/cluster/claimNode.ts"
+import { nodeMark } from "../../../packages/embedded/src/directory/engines.ts"
+import { loadClaimNode } from "../../../packages/reefkv/src/cluster/claimNode.ts"
 
 test("a new and a restarted node keep their claim after the lock file is deleted", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-claim-"))

@@ -1,7 +1,7 @@
 /** The refusals of the option `cluster` that come before a thread is started or a port is bound. */
 import { expect, test } from "bun:test"
-import { nodeFlags } from "../../src/cluster/nodeFlags.ts"
-import { KvError, open } from "../../src/index.ts"
+import { nodeFlags } from "../../../packages/reefkv/src/cluster/nodeFlags.ts"
+import { KvError, open } from "../../../packages/reefkv/src/index.ts"
 
 const tls = { ca: "ca.pem", cert: "server.pem", key: "server.key" }
 const local = { host: "127.0.0.1", peers: "127.0.0.1" }

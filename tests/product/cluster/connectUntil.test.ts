@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, jest, test } from "bun:test"
-import { KvError } from "@reefkv/database/internal/api"
-import { connectUntil } from "../../src/cluster/connectUntil.ts"
+import { KvError } from "@reefkv/database"
+import { connectUntil } from "../../../packages/reefkv/src/cluster/connectUntil.ts"
 
 beforeEach(() => void jest.useFakeTimers())
 afterEach(() => void jest.useRealTimers())

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { randomBytes } from "node:crypto"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { awaitCondition, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked() })
 const rowCount = 360
@@ -35,7 +35,7 @@ test("the first instance serves before the copies exist, and the others wait unt
   expect([await isReady(1), await isReady(2)]).toEqual([false, false])
   expect(opening.map((one) => Bun.peek.status(one))).toEqual(["fulfilled", "pending", "pending"])
 
-  const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+  const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const args = ["ctl", "--pd", peers.join(), "config", "replica-schedule-limit", "64"]
   expect((await spawnProcess({ name: "ctl", main, args }).awaitEnd()).code).toBe(0)
   const [, second] = await Promise.all(opening)

@@ -3,17 +3,17 @@ import { describe, expect, test } from "bun:test"
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { open as openBytes } from "@reefkv/embedded/internal"
-import { decodeNodeFlags, startNode } from "@reefkv/process"
-import { directoryBytes, freeAddresses, makeWorkplace } from "@reefkv/process/testing"
+import { open as openBytes } from "@reefkv/embedded"
+import { decodeNodeFlags, startNode } from "@reefkv/node"
+import { directoryBytes, freeAddresses, makeWorkplace } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { convertDirectory } from "../../../embedded/src/convert/convert.ts"
-import { adoptEmbedded } from "../../../process/src/node/adoptEmbedded.ts"
-import { open } from "../../src/index.ts"
+import { convertDirectory } from "../../../packages/embedded/src/convert/convert.ts"
+import { adoptEmbedded } from "../../../packages/node/src/node/adoptEmbedded.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { rawPairs } from "../releases/sample.ts"
 
-const logEngine = join(import.meta.dir, "../../../../examples/engine/logEngine.ts")
+const logEngine = join(import.meta.dir, "../../../examples/engine/logEngine.ts")
 const timeoutMs = 180_000
 
 const withNode = (directory: string, host: string, engine: string, use) =>

@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 const program = `
-  const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../src/index.ts"))})
+  const { open } = await import(${JSON.stringify(join(import.meta.dir, "../../../packages/reefkv/src/index.ts"))})
   const [directory, host, role] = process.argv.slice(2)
   const db = await open(directory, { cluster: { host, peers: host }, timeoutMs: 60_000, onEvent() {} })
   if (role === "server") {

@@ -1,7 +1,7 @@
 import { expect, jest, spyOn, test } from "bun:test"
 import { Worker } from "node:worker_threads"
-import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { freeAddresses, makeWorkplace } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 test("close ends a hung node one minute after its graceful-shutdown-timeout", async () => {
   await using workplace = makeWorkplace()

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { renameSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { freeAddresses, makeWorkplace } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 const link = 'docs/guide/recovery.md, "A data directory has vanished"'
 

@@ -2,20 +2,19 @@
  * The setting of one case of the sweep: a new store on virtual time, the client under test, and a rival client. Every
  * request of the client under test passes `World.network`, which an accident replaces.
  */
-import { kvrpcpb, pdpb, services } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { kvrpcpb, pdpb, StoreFeature, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"
-import { batchedMethods } from "../../../client/test/tikv/batched.ts"
-import { makeFront } from "../../../client/test/tikv/Front.ts"
-import { inProcessBackend } from "../../../client/test/tikv/inProcessBackend.ts"
-import { pdClientOver } from "../../../network-client/src/pd/PdClient.ts"
-import { forServers } from "../../../network-client/src/pd/pdRecords.ts"
+import { pdClientOver } from "../../../packages/client/src/pd/PdClient.ts"
+import { forServers } from "../../../packages/client/src/pd/pdRecords.ts"
+import { batchedMethods } from "../../../packages/client/test/tikv/batched.ts"
+import { makeFront } from "../../../packages/client/test/tikv/Front.ts"
+import { inProcessBackend } from "../../../packages/client/test/tikv/inProcessBackend.ts"
 // This module loads the client's code for TiKV now. Virtual time would run on while the files are read later.
-import "../../../client/test/tikv/inProcessTikv.ts"
-import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
-import { KvError } from "../../../network-client/src/contract/KvError.ts"
-import type { BatchedReply, BatchedRequest, Lane } from "../../../network-client/src/store/BatchLane.ts"
+import "../../../packages/client/test/tikv/inProcessTikv.ts"
+import { makeClients } from "../../../packages/client/src/clients/makeClients.ts"
+import { KvError } from "../../../packages/client/src/contract/KvError.ts"
+import type { BatchedReply, BatchedRequest, Lane } from "../../../packages/client/src/store/BatchLane.ts"
+import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 export type Servers = "ReefKV" | "TiKV"

@@ -5,8 +5,8 @@
 import assert from "node:assert"
 import { errorpb, kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { batchedMethods } from "../../../client/test/tikv/batched.ts"
-import type { BatchedReply, BatchedRequest } from "../../../network-client/src/store/BatchLane.ts"
+import type { BatchedReply, BatchedRequest } from "../../../packages/client/src/store/BatchLane.ts"
+import { batchedMethods } from "../../../packages/client/test/tikv/batched.ts"
 import { type Network, timeoutMs, type World } from "./World.ts"
 
 /** A request of the transaction, and what the transaction has done before it. */

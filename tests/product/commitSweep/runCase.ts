@@ -1,8 +1,8 @@
 /** Runs one transaction with one accident, and judges what is visible afterwards. */
 import { createHash } from "node:crypto"
 import { Effect } from "effect"
-import { KvError } from "../../../network-client/src/internal/index.ts"
-import type { BatchedRequest } from "../../../network-client/src/store/BatchLane.ts"
+import { KvError } from "../../../packages/client/src/index.ts"
+import type { BatchedRequest } from "../../../packages/client/src/store/BatchLane.ts"
 import { type Accident, errorsIn, keysOf, kindOf, type Target } from "./accidents.ts"
 import { makeWorld, type Servers } from "./World.ts"
 import type { Way } from "./ways.ts"

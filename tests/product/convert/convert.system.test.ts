@@ -14,17 +14,17 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
-import { watchSyncs } from "@reefkv/disk/testing"
-import { open } from "@reefkv/embedded/internal"
+import { open } from "@reefkv/embedded"
 import { allFamilies, checkDirectoryMarker, Engine, WriteBatch } from "@reefkv/engine"
-import { takeLock } from "@reefkv/engine-sqlite/internal"
-import { startNode } from "@reefkv/process"
-import { directoryBytes, freeAddresses } from "@reefkv/process/testing"
+import { takeLock } from "@reefkv/engine-sqlite"
+import { startNode } from "@reefkv/node"
+import { directoryBytes, freeAddresses } from "@reefkv/node/testing"
 import { EMPTY } from "@reefkv/wire"
 import { Context, Effect, Layer, Logger } from "effect"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { runAt } from "../../../ctl/test/support/runCtl.ts"
-import { MemoryEngine } from "../../../engine-memory/src/index.ts"
+import { watchSyncs } from "../../../packages/base/src/disk/testing.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
+import { MemoryEngine } from "../../../packages/engine-memory/src/index.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { centurySeconds, rawPairs } from "../releases/sample.ts"
@@ -356,7 +356,7 @@ test.skipIf(!hasCommit(previousRelease.commit))(
     }
     const before = directoryBytes(files.root)
     const program = `
-    const { open } = await import("@reefkv/embedded/internal")
+    const { open } = await import("@reefkv/embedded")
     const { Effect, Layer } = await import("effect")
     const { engineFactory } = await import(${JSON.stringify(join(released, "packages/engine-sqlite/src/index.ts"))})
     const show = (opening) => opening.then(() => console.log("opened"), (error) => console.log(error.message))

@@ -1,10 +1,10 @@
 import { join } from "node:path"
-import { loadEngine } from "@reefkv/embedded/internal"
-import { convertDirectory, type Step, undoConversion } from "@reefkv/embedded/internal/convert"
+import { loadEngine } from "@reefkv/embedded"
+import { convertDirectory, type Step, undoConversion } from "@reefkv/embedded/tools"
 import { Engine, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { Effect } from "effect"
 
-export const logEngine = join(import.meta.dir, "../../../../examples/engine/logEngine.ts")
+export const logEngine = join(import.meta.dir, "../../../examples/engine/logEngine.ts")
 // A custom source engine is found through this variable.
 export const withLogEngine = () => {
   process.env.REEFKV_STORAGE_ENGINE = logEngine

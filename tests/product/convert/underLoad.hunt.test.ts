@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { connect, toText } from "@reefkv/client"
-import { awaitCondition, awaitReplicated, regionsOf, startCluster, storeEvents } from "@reefkv/process/testing"
-import { runAt } from "../../../ctl/test/support/runCtl.ts"
+import { awaitCondition, awaitReplicated, regionsOf, startCluster, storeEvents } from "@reefkv/node/testing"
+import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { logEngine, withLogEngine } from "./support.ts"
 
 const writers = 3

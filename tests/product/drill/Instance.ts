@@ -1,8 +1,8 @@
 /** One instance of app/server.mjs over all its restarts: its process, its calls, its events and its use of the machine. */
 import { appendFileSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
-import type { ClusterOptions } from "../../src/cluster/ClusterOptions.ts"
+import { type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import type { ClusterOptions } from "../../../packages/reefkv/src/cluster/ClusterOptions.ts"
 import { CpuGroup } from "./CpuGroup.ts"
 import { type Report, say } from "./Report.ts"
 

@@ -1,7 +1,7 @@
 /** Installs the application with its certificates and rows, and observes the cluster of its three instances. */
 import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { run, writeTarball } from "../installable.ts"
 import { hangMs, Instance } from "./Instance.ts"
 import { Report, say } from "./Report.ts"

@@ -1,6 +1,6 @@
 /** Sends calls to the ready instances, and checks the answers and the final data against the acknowledged writes. */
 import { deepStrictEqual, equal, ok } from "node:assert/strict"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import type { Instance } from "./Instance.ts"
 import { say } from "./Report.ts"
 import type { Site } from "./Site.ts"

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { count, eq, gt, inArray, max, sql as raw, sum } from "drizzle-orm"
 import { z } from "zod"
-import { type DrizzleReader, drizzleOf, tablesOf } from "../../src/drizzle.ts"
-import { collection, type Database, open } from "../../src/index.ts"
-import { openSql, type Sql } from "../../src/sql.ts"
+import { type DrizzleReader, drizzleOf, tablesOf } from "../../../packages/reefkv/src/drizzle.ts"
+import { collection, type Database, open } from "../../../packages/reefkv/src/index.ts"
+import { openSql, type Sql } from "../../../packages/reefkv/src/sql.ts"
 import { orders, schema, t, users } from "./shop.ts"
 
 const large = 2n ** 53n + 1n

@@ -1,8 +1,8 @@
 /** The collections of the tests of results and of types. */
 import { relations } from "drizzle-orm"
 import { z } from "zod"
-import { tablesOf } from "../../src/drizzle.ts"
-import { collection } from "../../src/index.ts"
+import { tablesOf } from "../../../packages/reefkv/src/drizzle.ts"
+import { collection } from "../../../packages/reefkv/src/index.ts"
 
 export const users = collection("users", {
   key: [Number],

@@ -4,7 +4,7 @@ import { Schema } from "effect"
 import { Schema as Schema3 } from "effect3"
 import { Schema as Schema41 } from "effect41"
 import { z } from "zod"
-import { collection, open } from "../../src/index.ts"
+import { collection, open } from "../../../packages/reefkv/src/index.ts"
 
 const withGetter = (Base) =>
   class extends Base {

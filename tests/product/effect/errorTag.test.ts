@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { inspect } from "node:util"
 import { Effect } from "effect"
-import { CollectionError, KvError } from "../../src/index.ts"
+import { CollectionError, KvError } from "../../../packages/reefkv/src/index.ts"
 
 const taken = new CollectionError("taken", "the mail is taken", { collection: "users", field: "mail" })
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { runInNewContext } from "node:vm"
 import * as v4 from "effect"
 import * as v3 from "effect3"
-import { collection, type Database, queue, unchecked } from "../../src/index.ts"
+import { collection, type Database, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 let world: VirtualStore

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import * as own from "effect"
 import * as earlier from "effect41"
-import { collection, type Database, open, unchecked } from "../../src/index.ts"
+import { collection, type Database, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 let db: Database
 beforeAll(async () => {

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Schema as S4 } from "effect"
 import { Either as Either3, Schema as S3 } from "effect3"
 import { Effect as Effect41, Schema as S41 } from "effect41"
-import { collection, type Database, unchecked } from "../../src/index.ts"
+import { collection, type Database, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 let world: VirtualStore

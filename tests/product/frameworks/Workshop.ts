@@ -5,7 +5,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { freeAddresses, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { freeAddresses, type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import { run, writeTarball } from "../installable.ts"
 
 /** The builds are tested only on this system. */

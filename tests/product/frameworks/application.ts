@@ -2,7 +2,7 @@
 import { expect } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { accepts, allParts, ask, expectClosed, makeMailServer, newDirectory, partsOf } from "./checks.ts"
 import { changeOf, Feed, reset } from "./Feed.ts"
 import { chapterFiles, edited, sharedFiles } from "./guide.ts"

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { writeRepository } from "../installable.ts"
 import { applicationFiles, build, survivesEdits, works } from "./application.ts"
 import { allParts, expectClosed, makeMailServer, newDirectory, partsOf, probeRoute } from "./checks.ts"

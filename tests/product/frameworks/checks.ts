@@ -2,7 +2,7 @@
 import { expect } from "bun:test"
 import { mkdtempSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
 import { call, type Server, type Workshop } from "./Workshop.ts"
 
 export const probeRoute = (folder: string): string => `

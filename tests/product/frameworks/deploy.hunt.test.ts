@@ -1,6 +1,6 @@
 /**
  * A Next.js application (`deployed/`) is deployed and rolled back under load, on one directory. `hunt` runs it; alone it is
- * `bun test packages/reefkv/test/frameworks/deploy.hunt.test.ts`.
+ * `bun test tests/product/frameworks/deploy.hunt.test.ts`.
  *
  *    version 1 ─▶ 1, while 2 is built ─▶ 1 and 2 ─▶ 2 ─▶ 2 and 1 ─▶ 1
  *
@@ -9,7 +9,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { newDirectory } from "./checks.ts"
 import { chapterFiles } from "./guide.ts"
 import { ask, checkUser, type Instance, Load, limit, windowMs } from "./Load.ts"

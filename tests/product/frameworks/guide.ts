@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Files } from "./Workshop.ts"
 
-const page = readFileSync(join(import.meta.dir, "../../../../docs/guide/frameworks.md"), "utf8")
+const page = readFileSync(join(import.meta.dir, "../../../docs/guide/frameworks.md"), "utf8")
 
 /** Returns the blocks of a chapter. The first line of a block names its file. */
 export const chapterFiles = (chapter: string): Files => {

@@ -2,7 +2,7 @@
 import { expect } from "bun:test"
 import { connect } from "node:net"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { applicationFiles, build, works } from "./application.ts"
 import { accepts, expectClosed, makeMailServer, newDirectory, probeRoute } from "./checks.ts"
 import { edited } from "./guide.ts"

@@ -3,8 +3,8 @@ import { afterAll, afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { queue, unchecked } from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import { queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { changeOf, Feed, reset } from "./Feed.ts"
 import { sharedFiles } from "./guide.ts"
@@ -14,8 +14,8 @@ useVirtualTime()
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-recipe-"))
 const packages = {
-  reefkv: join(import.meta.dir, "../../src/index.ts"),
-  "reefkv/sql": join(import.meta.dir, "../../src/sql.ts"),
+  reefkv: join(import.meta.dir, "../../../packages/reefkv/src/index.ts"),
+  "reefkv/sql": join(import.meta.dir, "../../../packages/reefkv/src/sql.ts"),
   zod: Bun.resolveSync("zod", import.meta.dir)
 }
 

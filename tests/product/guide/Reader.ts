@@ -6,9 +6,9 @@ import { expect } from "bun:test"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
-import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { type RealProcess, spawnProcess } from "@reefkv/node/testing"
 
-export const repository = join(import.meta.dir, "../../../..")
+export const repository = join(import.meta.dir, "../../..")
 const startsServer = /^(?:npx )?reefkv (node|scheduler|store|start)\b(?!.* -- )/
 
 export interface Block {

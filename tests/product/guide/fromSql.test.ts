@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { collection, open } from "reefkv"
 import { z } from "zod"
 
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/from-sql.md"), "utf8")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/from-sql.md"), "utf8")
 const [, tables] = /^```sql\n(.*?)^```$/ms.exec(guide)
 const [definitions] = /^const Users = .*?(?=^await using)/ms.exec(guide)
 const { Users, Posts } = new Function("collection", "z", `${definitions} return { Users, Posts }`)(collection, z)

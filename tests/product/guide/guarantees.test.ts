@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import { z } from "zod"
-import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { collection, type Database, open, queue, unchecked } from "../../src/index.ts"
+import { collectionsOver } from "../../../packages/node/src/dashboard/collections.ts"
+import { collection, type Database, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 test("a cursor needs no escaping in a URL", async () => {

@@ -7,12 +7,12 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { homedir, tmpdir } from "node:os"
 import { join } from "node:path"
-import { nextRelease } from "../../../../scripts/changelog.ts"
+import { nextRelease } from "../../../scripts/changelog.ts"
 import { Reader } from "./Reader.ts"
 
 const timeoutMs = 1_200_000
 const house = join(import.meta.dir, "house.sh")
-const root = join(import.meta.dir, "../../../..")
+const root = join(import.meta.dir, "../../..")
 
 /** The test has no use for an audit, or for news of npm itself. */
 const quietNpm = { npm_config_audit: "false", npm_config_fund: "false", npm_config_update_notifier: "false" }

@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test"
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 
 const testTimeoutMs = 120_000
-const home = join(import.meta.dir, "../..")
+const home = join(import.meta.dir, "../../../packages/reefkv")
 const readme = readFileSync(join(home, "../../README.md"), "utf8")
 const examples = Array.from(readme.matchAll(/^```ts\n(.*?)^```$/gms), ([, text]) => text)
 const [example = ""] = examples

@@ -13,10 +13,10 @@ const examplesIn = (path: string) =>
       .matchAll(/^```ts\n(.*?)^```$/gms),
     (match) => match[1] as string
   )
-const guide = (name: string) => `../../../../docs/guide/${name}.md`
+const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
-  "../../README.md": 2,
-  "../../../../docs/reference/collections.md": 2,
+  "../../../packages/reefkv/README.md": 2,
+  "../../../docs/reference/collections.md": 2,
   [guide("adapters")]: 4,
   [guide("collections")]: 9,
   [guide("deploys")]: 1,

@@ -6,14 +6,14 @@ import { afterEach, expect, test } from "bun:test"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
-import { packageManager } from "../../../../package.json"
+import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import { packageManager } from "../../../package.json"
 import { gitInstalls, readmeCommands, readmeToml, runExample, wordsOf } from "../readmeCommands.ts"
 
 type Start = (flags?: string, env?: Record<string, string>, files?: Record<string, string>) => RealProcess
 
 const timeoutMs = 300_000
-const root = join(import.meta.dir, "../../../..")
+const root = join(import.meta.dir, "../../..")
 const tested = new Set<string>()
 const started: Array<RealProcess> = []
 

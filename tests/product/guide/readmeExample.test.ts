@@ -3,10 +3,10 @@ import { expect, spyOn, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { format } from "node:util"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { makeWorkplace } from "@reefkv/node/testing"
 
 test("the README's example prints what its comments say", async () => {
-  const readme = readFileSync(join(import.meta.dir, "../../../../README.md"), "utf8")
+  const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
   const [, example] = /^```ts\n(.*?)^```$/ms.exec(readme)
   await using workplace = makeWorkplace()
   const program = example

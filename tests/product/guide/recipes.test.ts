@@ -1,7 +1,7 @@
 /** Short programs that the guides describe in words, written as a user would write them. */
 import { expect, test } from "bun:test"
 import { z } from "zod"
-import { collection, type DatabaseSnapshot, open, unchecked } from "../../src/index.ts"
+import { collection, type DatabaseSnapshot, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 
 useVirtualTime()

@@ -3,11 +3,11 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { z } from "zod"
-import { seedOr } from "../../../../scripts/testSeed.ts"
-import { collection } from "../../src/index.ts"
+import { collection } from "../../../packages/reefkv/src/index.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/from-sql.md"), "utf8")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/from-sql.md"), "utf8")
 const [, block] = /^## Full-text search.*?^(const plain.*?)^await issues/ms.exec(guide)
 const recipeIn = (db, source = block) => {
   const code = new Bun.Transpiler({ loader: "ts" }).transformSync(source.replace(/^await using db .*$/m, ""))

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeWorkplace, spawnProcess } from "@reefkv/process/testing"
-import { collection, connect, unchecked } from "../../src/index.ts"
+import { makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { collection, connect, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const testTimeoutMs = 300_000
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/security.md"), "utf8")
-const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/security.md"), "utf8")
+const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
 
 /** The blocks of code in a section, without those of its subsections. */
 const blocksOf = (heading: string, language: string): ReadonlyArray<string> => {
@@ -88,7 +88,7 @@ test(
 test("the limits that the guide names are those of the code", async () => {
   const table = guide.split("\n## What is promised\n")[1]?.split("\n## ")[0] ?? ""
   const names = [...table.matchAll(/\(((?:`\w+`(?:, )?)+)\)/g)].flatMap(([, list = ""]) => list.match(/\w+/g) ?? [])
-  const packages = join(import.meta.dir, "../../..")
+  const packages = join(import.meta.dir, "../../../packages")
   const sources: Array<string> = []
   for await (const path of new Bun.Glob("{grpc,server,storage,wire}/src/**/*.ts").scan(packages)) {
     sources.push(readFileSync(join(packages, path), "utf8"))

@@ -3,10 +3,10 @@ import { expect } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join as joinPath } from "node:path"
 import { z } from "zod"
-import { join, laneOf, packKey, priorityStep, rowsOf } from "../../../format/src/internal/index.ts"
-import { collection, type Database, queue, UnrecoverableError } from "../../src/index.ts"
+import { join, laneOf, packKey, priorityStep, rowsOf } from "../../../packages/database/src/index.ts"
+import { collection, type Database, queue, UnrecoverableError } from "../../../packages/reefkv/src/index.ts"
 
-const guide = readFileSync(joinPath(import.meta.dir, "../../../../docs/guide/tenants.md"), "utf8")
+const guide = readFileSync(joinPath(import.meta.dir, "../../../docs/guide/tenants.md"), "utf8")
 const [source] = /^const Tenants = .*?(?=^await using)/ms.exec(guide)
 const names = "Tenants, Projects, Issues, Sessions, Mails, idPrefixOf, asTenant, deleteTenant"
 const code = `${new Bun.Transpiler({ loader: "ts" }).transformSync(source)}; return { ${names} }`
@@ -32,7 +32,7 @@ export interface Setting {
 }
 
 // `unpackKey` refuses the null that an index entry can have.
-const { unpack } = await import(Bun.resolveSync("fdb-tuple", joinPath(import.meta.dir, "../../../format")))
+const { unpack } = await import(Bun.resolveSync("fdb-tuple", joinPath(import.meta.dir, "../../../packages/database")))
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")
 const partsOf = (key: string) => unpack(Buffer.from(key, "latin1"))

@@ -2,15 +2,15 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { makeKv } from "@reefkv/client/internal"
+import { makeKv } from "@reefkv/client"
 import { Effect, Exit, Result, Scope } from "effect"
 import { collection, unchecked } from "reefkv"
-import { makeDatabase } from "../../../database/src/database/makeDatabase.ts"
-import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
+import { makeClients } from "../../../packages/client/src/clients/makeClients.ts"
+import { makeDatabase } from "../../../packages/database/src/database/makeDatabase.ts"
+import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
-const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/transactions.md"), "utf8")
+const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/transactions.md"), "utf8")
 const [recipe] = /^const payments = .*?(?=^await using)/ms.exec(guide)
 const pay = new Function(
   "collection",

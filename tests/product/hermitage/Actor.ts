@@ -1,5 +1,5 @@
 /** A transaction that a test drives step by step. It has one attempt, so a conflict ends it. */
-import type { Database, DatabaseTransaction } from "../../../database/src/database/Database.ts"
+import type { Database, DatabaseTransaction } from "../../../packages/database/src/database/Database.ts"
 import type { Cells } from "./cells.ts"
 
 const givenUp = new Error("the test aborts the transaction")

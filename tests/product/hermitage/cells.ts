@@ -2,8 +2,8 @@
  * The ways to store and read a few numbered cells, each with a small number. A cell that does not exist is 0. A read asks for one
  * cell, or for one of the pairs 1, 2 and 3, 4. Each case of a test has its own cells, under its number `run`.
  */
-import type { DatabaseTransaction } from "../../../database/src/database/Database.ts"
-import { collection, unchecked } from "../../src/index.ts"
+import type { DatabaseTransaction } from "../../../packages/database/src/database/Database.ts"
+import { collection, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 export interface Cells {
   read(tx: DatabaseTransaction, ids: ReadonlyArray<number>): Promise<Array<number>>

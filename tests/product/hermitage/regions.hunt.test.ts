@@ -1,10 +1,10 @@
 /** The regions change between the reads of a case and its first commit. When they are split, each key has a region of its own. */
 import { expect } from "bun:test"
-import { makeRouting, rawClientOver } from "@reefkv/network-client/internal"
+import { makeRouting, rawClientOver } from "@reefkv/client"
 import { hex } from "@reefkv/wire"
 import { Effect } from "effect"
-import { mergeTiming } from "../../../embedded/src/host/SmallRegions.ts"
-import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
+import { mergeTiming } from "../../../packages/embedded/src/host/SmallRegions.ts"
+import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { testTable } from "./testTable.ts"
 

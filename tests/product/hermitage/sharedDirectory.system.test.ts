@@ -1,8 +1,8 @@
 /** The transactions of each case take turns between the owner of a directory and a guest, which reaches it through a socket. */
 import { expect, test } from "bun:test"
-import { makeWorkplace } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import { makeWorkplace } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { checkReports } from "../checkReports.ts"
 import { testTable } from "./testTable.ts"
 

@@ -1,6 +1,6 @@
 /** Plays every anomaly with both isolation levels and each way to read, and compares the outcomes with the table. */
 import { expect, test } from "bun:test"
-import type { Database } from "../../../database/src/database/Database.ts"
+import type { Database } from "../../../packages/database/src/database/Database.ts"
 import { beginActor } from "./Actor.ts"
 import { anomalies, type Stage } from "./anomalies.ts"
 import { collections, ways } from "./cells.ts"

@@ -1,8 +1,8 @@
 /** An example of each public call. The calls are found by walking the objects of the API, so a method without an example fails the test. */
 import { z } from "zod"
-import { collection, queue, unchecked } from "../../src/index.ts"
-import { keyvStore } from "../../src/keyv.ts"
-import unstorageDriver from "../../src/unstorage.ts"
+import { collection, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { keyvStore } from "../../../packages/reefkv/src/keyv.ts"
+import unstorageDriver from "../../../packages/reefkv/src/unstorage.ts"
 
 const row = (id: number) => ({ id, user: `u${id % 2}`, mail: `m${id}`, tags: ["a", `t${id}`] })
 const fields = z.object({ id: z.number(), user: z.string(), mail: z.string(), tags: z.array(z.string()) })

@@ -3,10 +3,10 @@
  * unhandled rejection behind, fail with anything but an error of ReefKV, or stay open.
  */
 import { expect, spyOn } from "bun:test"
-import { loadIndexCheck } from "../../../database/src/collections/schemaChanges/loadIndexCheck.ts"
-import { loadChanges } from "../../../database/src/database/loadChanges.ts"
-import { loadCronLibrary } from "../../../database/src/queues/cron.ts"
-import { CollectionError, KvError } from "../../src/index.ts"
+import { loadIndexCheck } from "../../../packages/database/src/collections/schemaChanges/loadIndexCheck.ts"
+import { loadChanges } from "../../../packages/database/src/database/loadChanges.ts"
+import { loadCronLibrary } from "../../../packages/database/src/queues/cron.ts"
+import { CollectionError, KvError } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import {
   type Call,

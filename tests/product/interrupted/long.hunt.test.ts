@@ -1,7 +1,7 @@
 /** Many seeds of interruptCalls.ts, from `REEFKV_SEED` on. */
 
 import { test } from "bun:test"
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { testOnTikv } from "../tikv/target.ts"
 import { interruptDatabase, interruptTransactions } from "./interruptCalls.ts"
 

@@ -1,5 +1,5 @@
 /** `bun findPlanted.ts NAME` prints the first difference that a planted bug causes. A bug needs a process of its own. */
-import { plant } from "../../../sim/src/mutants/plant.ts"
+import { plant } from "../../sim/src/mutants/plant.ts"
 import { plantedBugs, plantedSeedsMax } from "./plantedBugs.ts"
 
 const bug = plantedBugs.find(({ name }) => name === process.argv[2])

@@ -1,5 +1,5 @@
 /** Random rows, sets of indexes and queries for `judgeFind`. Each query comes with the same question in SQL. */
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { Rng } from "@reefkv/sim"
 import { z } from "zod"
 
 export const older = z.object({

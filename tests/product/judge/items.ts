@@ -1,7 +1,7 @@
 /** The collection that the programs use, in all its versions, and random arguments for it. */
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { Rng } from "@reefkv/sim"
 import { z } from "zod"
-import { collection } from "../../src/index.ts"
+import { collection } from "../../../packages/reefkv/src/index.ts"
 
 const member = z.object({ teamId: z.number(), name: z.string() })
 const older = z.object({

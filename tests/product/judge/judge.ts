@@ -1,6 +1,6 @@
 /** Plays the program of one seed on ReefKV and on SQLite, and compares each answer. */
 import { spyOn } from "bun:test"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { fill } from "./calls.ts"
 import { Draw } from "./items.ts"
 import { reefSide } from "./reefSide.ts"

@@ -1,8 +1,8 @@
 /** Compares `find` with SQLite on a collection with random indexes. SQLite has none, so no plan can change its answers. */
 import { Database } from "bun:sqlite"
 import { spyOn } from "bun:test"
-import { Rng } from "@reefkv/sim-world/internal"
-import { collection } from "../../src/index.ts"
+import { Rng } from "@reefkv/sim"
+import { collection } from "../../../packages/reefkv/src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { FindDraw, jsonOf, newer, older, type Query } from "./findQueries.ts"
 import { differenceOf } from "./judge.ts"

@@ -3,9 +3,9 @@
  * SQLite's answer, and read about as many rows as `db` does.
  */
 import { Database } from "bun:sqlite"
-import { Rng } from "@reefkv/sim-world/internal"
-import { CallMeter, startWith } from "../../../database/src/calls/CallMeter.ts"
-import { collection, unchecked } from "../../src/index.ts"
+import { Rng } from "@reefkv/sim"
+import { CallMeter, startWith } from "../../../packages/database/src/calls/CallMeter.ts"
+import { collection, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { differenceOf } from "./judge.ts"
 

@@ -1,7 +1,7 @@
 /** Plays a random program on collections with references and on tables with foreign keys, and compares them after each step. */
 import { Database as Sqlite } from "bun:sqlite"
 import { spyOn } from "bun:test"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { virtualStore } from "../virtualStore.ts"
 import { differenceOf } from "./judge.ts"
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
 import { judgePlans } from "./judgePlans.ts"

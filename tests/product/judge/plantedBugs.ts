@@ -1,5 +1,5 @@
 /** Bugs that the judge must find. Each takes out one protection; `rows` is the size at which it shows. */
-import type { Mutant } from "../../../sim/src/mutants/Mutant.ts"
+import type { Mutant } from "../../sim/src/mutants/Mutant.ts"
 
 export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { readonly rows: number }> = [
   {

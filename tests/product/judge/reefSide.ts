@@ -1,10 +1,9 @@
 /** ReefKV for the programs: an embedded store on virtual time, and an archive in memory. */
 
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { embeddedEndpoint, restoreAt } from "@reefkv/backup/internal"
-import { guardRestores, makeKv } from "@reefkv/client/internal"
+import { embeddedEndpoint, makeMemoryArchive, restoreAt } from "@reefkv/backup"
+import { guardRestores, makeKv } from "@reefkv/client"
 import { Effect, Random } from "effect"
-import type { Database, DatabaseTransaction } from "../../src/index.ts"
+import type { Database, DatabaseTransaction } from "../../../packages/reefkv/src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { openStore, type Store, startWriter, until } from "../writerWorld.ts"
 import { hourMs, makeDefinitions, tickets } from "./items.ts"

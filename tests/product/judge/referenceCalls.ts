@@ -1,7 +1,7 @@
 /** Four collections with each kind of reference, the same tables in SQLite, and random writes in both languages. */
 import type { Database as Sqlite } from "bun:sqlite"
-import type { Rng } from "@reefkv/sim-world/internal"
-import { collection, unchecked } from "../../src/index.ts"
+import type { Rng } from "@reefkv/sim"
+import { collection, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 export const schema = `
   pragma foreign_keys = on;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { seedOr } from "../../../../scripts/testSeed.ts"
-import { changedBy } from "../../../sim/src/mutants/plant.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
+import { changedBy } from "../../sim/src/mutants/plant.ts"
 import { judge } from "./judge.ts"
 import { judgeFind } from "./judgeFind.ts"
 import { judgePlans } from "./judgePlans.ts"

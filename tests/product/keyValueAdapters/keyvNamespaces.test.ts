@@ -1,9 +1,9 @@
 /** Each namespace of Keyv has exactly its own entries, whatever colons the keys and the namespaces contain. */
 import { describe, expect, test } from "bun:test"
 import { Keyv } from "keyv"
-import { seedOr } from "../../../../scripts/testSeed.ts"
-import { collection, open, unchecked } from "../../src/index.ts"
-import { keyvStore } from "../../src/keyv.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { keyvStore } from "../../../packages/reefkv/src/keyv.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 const six = (db, namespace) => new Keyv({ store: keyvStore(db), namespace })

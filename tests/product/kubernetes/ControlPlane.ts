@@ -3,7 +3,7 @@ import { generateKeyPairSync, randomUUID } from "node:crypto"
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { awaitCondition, freeAddresses } from "@reefkv/process/testing"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { $ } from "bun"
 
 const packages = ["kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16"]

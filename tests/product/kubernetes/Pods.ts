@@ -5,9 +5,9 @@
 import { mkdirSync, openSync, rmSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
-import { awaitCondition, commandOf } from "@reefkv/process/testing"
+import { awaitCondition, commandOf } from "@reefkv/node/testing"
 import type { IProbe } from "kubernetes-models/v1/Probe"
-import { clusterRuntime } from "../../../../scripts/runTests.ts"
+import { clusterRuntime } from "../../../scripts/runTests.ts"
 import { type Manifest, root } from "./manifests.ts"
 import type { Network } from "./Network.ts"
 

@@ -1,6 +1,6 @@
 /** The manifests on a real API server, in namespaces that enforce the Pod Security level "restricted". */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { startControlPlane } from "./ControlPlane.ts"
 import { guideCommand, manifestNames, readManifest } from "./manifests.ts"
 

@@ -1,5 +1,5 @@
 /** The manifests, played with each step after each other kind of step, and with a DNS that is seconds behind. */
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { type Step, testPlay } from "./played.ts"
 
 const steps: ReadonlyArray<Step> = [

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import type { IStatefulSet } from "kubernetes-models/apps/v1/StatefulSet"
 import type { IService } from "kubernetes-models/v1/Service"
 
-export const root = join(import.meta.dir, "../../../..")
+export const root = join(import.meta.dir, "../../..")
 
 export const manifestNames = ["nodes", "application"] as const
 export type ManifestName = (typeof manifestNames)[number]

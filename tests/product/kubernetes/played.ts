@@ -4,7 +4,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import type { ManifestName } from "./manifests.ts"
 
 export type Step = "deploy" | "scale to 5" | "scale to 3" | "replace volumes" | "stop all and start"

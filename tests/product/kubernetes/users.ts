@@ -1,6 +1,6 @@
 /** The users of a played deployment. They never repeat a call, so each failure counts. */
 import { join } from "node:path"
-import { collection, connect, unchecked } from "../../src/index.ts"
+import { collection, connect, unchecked } from "../../../packages/reefkv/src/index.ts"
 import type { Manifest } from "./manifests.ts"
 import type { Pod, Pods } from "./Pods.ts"
 

@@ -1,8 +1,8 @@
 /** Sums of numbers and bigints. The bytes are what `v8.serialize` of Node gives. */
 import { expect, test } from "bun:test"
 import { denokv } from "@reefkv/wire"
-import { calculate } from "../../src/kvConnect/arithmetic.ts"
-import { readNumber, writeNumber } from "../../src/kvConnect/v8Numbers.ts"
+import { calculate } from "../../../packages/reefkv/src/kvConnect/arithmetic.ts"
+import { readNumber, writeNumber } from "../../../packages/reefkv/src/kvConnect/v8Numbers.ts"
 
 const { MutationType, ValueEncoding } = denokv
 const ofV8 = (hex) => Uint8Array.fromHex(`ff0f${hex}`)

@@ -4,9 +4,9 @@ import { once } from "node:events"
 import { connect as connectHttp2 } from "node:http2"
 import { type Kv, type KvService, KvU64, makeLimitedV8Serializer, openKv } from "@deno/kv"
 import { denokv } from "@reefkv/wire"
-import { KvError, open } from "../../src/index.ts"
-import { DenoStore } from "../../src/kvConnect/DenoStore.ts"
-import { serveKvConnect } from "../../src/kvConnect.ts"
+import { KvError, open } from "../../../packages/reefkv/src/index.ts"
+import { DenoStore } from "../../../packages/reefkv/src/kvConnect/DenoStore.ts"
+import { serveKvConnect } from "../../../packages/reefkv/src/kvConnect.ts"
 
 const token = "a token of this test"
 const db = await open()
@@ -69,7 +69,7 @@ describe("values", () => {
     await kv.set(["renewed"], "new")
     while ((await kv.get(["short"])).value !== null) {}
     expect(await all({ prefix: ["short"] })).toEqual([])
-    const { DenoStore } = await import("../../src/kvConnect/DenoStore.ts")
+    const { DenoStore } = await import("../../../packages/reefkv/src/kvConnect/DenoStore.ts")
     await new DenoStore(db.raw).sweep()
     expect(await all({ start: ["renewed"], end: ["short", 1] })).toEqual([[["renewed"], "new"]])
     expect(await db.raw.snapshot().scan().toArray()).toHaveLength(before.length + 1)

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { once } from "node:events"
 import { connect } from "node:http2"
-import { open } from "../../src/index.ts"
-import { serveKvConnect } from "../../src/kvConnect/serve.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
+import { serveKvConnect } from "../../../packages/reefkv/src/kvConnect/serve.ts"
 
 test.each([
   ["other.example", { origin: "http://other.example" }, 403],

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { denokv, encode } from "@reefkv/wire"
-import { open } from "../../src/index.ts"
-import { serveKvConnect } from "../../src/kvConnect/serve.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
+import { serveKvConnect } from "../../../packages/reefkv/src/kvConnect/serve.ts"
 
 test("a watch turns off the buffering of a proxy", async () => {
   await using db = await open()

@@ -1,6 +1,6 @@
 /** Starts app/main.ts, sends it calls, and reports what no process may do. */
 import { join } from "node:path"
-import { msOf } from "@reefkv/format"
+import { msOf } from "@reefkv/database"
 
 /** The reason `killed` is the test's own: the process has ended before its answer. */
 export interface Answer {

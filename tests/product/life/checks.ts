@@ -1,6 +1,6 @@
 /** Compares the database with the model. */
-import { msOf } from "@reefkv/format"
-import { awaitCondition } from "@reefkv/process/testing"
+import { msOf } from "@reefkv/database"
+import { awaitCondition } from "@reefkv/node/testing"
 import { type Answer, show } from "./ApplicationProcess.ts"
 import type { Instance } from "./Instance.ts"
 import type { Life } from "./live.ts"

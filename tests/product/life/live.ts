@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, type Stats } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { checkAll, expectEntries, patienceMs } from "./checks.ts"
 import { Fleet } from "./Fleet.ts"
 import { Model } from "./Model.ts"
@@ -83,7 +83,7 @@ export const live = async ({ episodes, origin, seed }: LifeOptions, onStep = (_l
     await Promise.race([play({ root, fleet, count, model: new Model() }), fault.promise])
     return counts
   } catch (error) {
-    const command = `bun packages/reefkv/test/life/main.ts --seed ${seed} --from ${origin} --only ${episodes.join()}`
+    const command = `bun tests/product/life/main.ts --seed ${seed} --from ${origin} --only ${episodes.join()}`
     const parts = [
       `The life of seed ${seed} has failed in its last step:`,
       ...lines,

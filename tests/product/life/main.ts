@@ -7,7 +7,7 @@
  * contain exactly what a model in a plain map contains. The test also fails on an unexpected event, a warning, any
  * output, or a process that does not exit after `close`.
  *
- * `bun packages/reefkv/test/life/main.ts --seed 7 --from new --only audit,killOwner`
+ * `bun tests/product/life/main.ts --seed 7 --from new --only audit,killOwner`
  *
  * A failure prints its steps and the command that repeats them. To shorten the run, choose episodes with `--only`. The
  * seed fixes the calls but not their timing, so a bug may need several runs to appear.

@@ -2,7 +2,7 @@
  * The steps of a life, from its seed alone: episodes in an order and with details by chance. The timing of the processes is not
  * planned, so a fault may need several runs of its seed.
  */
-import { Rng } from "../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../packages/sim/src/world/Rng.ts"
 import { slots } from "./Fleet.ts"
 import { makeWrites } from "./randomWrites.ts"
 import { spaces } from "./vocabulary.ts"

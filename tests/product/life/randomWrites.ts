@@ -1,5 +1,5 @@
 /** Writes that collide often: few ids, and few addresses. */
-import type { Rng } from "../../../sim-world/src/world/Rng.ts"
+import type { Rng } from "../../../packages/sim/src/world/Rng.ts"
 import { cities, countries, tags } from "./vocabulary.ts"
 
 const idsPerSpace = 5

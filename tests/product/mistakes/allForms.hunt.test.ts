@@ -1,5 +1,5 @@
 /** Each form of each typical mistake. */
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { mistakes } from "./programs.ts"
 import { testMistake } from "./testMistake.ts"
 

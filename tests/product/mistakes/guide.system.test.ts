@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 
-const page = readFileSync(join(import.meta.dir, "../../../../docs/guide/simulate.md"), "utf8")
+const page = readFileSync(join(import.meta.dir, "../../../docs/guide/simulate.md"), "utf8")
 const chapter = page.slice(page.indexOf("## Find, reproduce and fix a bug"))
 const blocksOf = (language: string) =>
   Array.from(chapter.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, "gms")), ([, text]) => text)

@@ -3,7 +3,7 @@
  * of `simulate`. None of them sets a fault, or waits in order to help the simulator.
  */
 import { expect } from "bun:test"
-import { collection, KvError, queue, unchecked } from "../../src/index.ts"
+import { collection, KvError, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const doctors = collection("doctors", { key: [String], value: unchecked<{ isOnCall: boolean }>() })
 const seats = collection("seats", { key: [String], value: unchecked<true>() })

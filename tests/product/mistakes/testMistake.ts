@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { simulate } from "../../src/testing.ts"
+import { simulate } from "../../../packages/reefkv/src/testing.ts"
 
 const timeoutMs = 300_000
 

@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/embedded/internal"
-import { open } from "../../src/index.ts"
+import { open as openBytes } from "@reefkv/embedded"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 test.each([
   ["the client's close", openBytes, (kv) => kv.close()],

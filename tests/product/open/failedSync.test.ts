@@ -3,9 +3,9 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { watchSyncs } from "@reefkv/disk/testing"
-import { mapEngine } from "../../../engine/test/mapEngine.ts"
-import { type Database, KvError, type OpenOptions, open } from "../../src/index.ts"
+import { watchSyncs } from "../../../packages/base/src/disk/testing.ts"
+import { mapEngine } from "../../../packages/engine/test/mapEngine.ts"
+import { type Database, KvError, type OpenOptions, open } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-sync-"))
 afterAll(() => rmSync(root, { recursive: true }))

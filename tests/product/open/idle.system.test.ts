@@ -5,10 +5,10 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { physicalMsOf } from "@reefkv/wire"
-import { Peer } from "../../../core/src/raftstore/state/Peer.ts"
-import { RegionSize } from "../../../core/src/raftstore/state/regionSize.ts"
-import { FileWorker } from "../../../engine-sqlite/src/worker/FileWorker.ts"
-import { collection, type Database, queue, unchecked } from "../../src/index.ts"
+import { Peer } from "../../../packages/core/src/raftstore/state/Peer.ts"
+import { RegionSize } from "../../../packages/core/src/raftstore/state/regionSize.ts"
+import { FileWorker } from "../../../packages/engine-sqlite/src/worker/FileWorker.ts"
+import { collection, type Database, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { holdingTime, type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 setDefaultTimeout(120_000)

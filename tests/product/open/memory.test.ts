@@ -3,9 +3,9 @@ import { afterAll, expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
+import { makeEmbeddedClient } from "@reefkv/embedded"
 import { Effect } from "effect"
-import { collection, type OpenOptions, open, unchecked } from "../../src/index.ts"
+import { collection, type OpenOptions, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const parent = mkdtempSync(join(tmpdir(), "reefkv-memory-"))
 afterAll(() => rmSync(parent, { recursive: true }))

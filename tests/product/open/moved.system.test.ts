@@ -3,13 +3,13 @@ import { expect, test } from "bun:test"
 import { cpSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { copyRunningStore } from "@reefkv/engine/testing"
-import { awaitCondition, directoryBytes, makeWorkplace } from "@reefkv/process/testing"
+import { awaitCondition, directoryBytes, makeWorkplace } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { WriteBatch } from "../../../engine/src/index.ts"
-import { connect } from "../../../engine-sqlite/src/file/connection.ts"
-import { makeSqliteEngine } from "../../../engine-sqlite/src/index.ts"
-import { readInfo } from "../../../engine-sqlite/src/info/readInfo.ts"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { WriteBatch } from "../../../packages/engine/src/index.ts"
+import { connect } from "../../../packages/engine-sqlite/src/file/connection.ts"
+import { makeSqliteEngine } from "../../../packages/engine-sqlite/src/index.ts"
+import { readInfo } from "../../../packages/engine-sqlite/src/info/readInfo.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked() })
 const rows = (first: number) => Array.from({ length: 200 }, (_, i) => [[first + i], `order ${i} `.repeat(30)])
@@ -32,7 +32,7 @@ const expectRefusal = async (directory: string, message: RegExp, options = {}) =
 }
 /** Returns the number of rows in the new directory. */
 const salvaged = async (directory: string) => {
-  const main = join(import.meta.dir, "../../src/cli/reefkv.ts")
+  const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const { exitCode, stderr } = Bun.spawnSync([
     process.execPath,
     main,

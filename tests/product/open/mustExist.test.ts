@@ -3,8 +3,8 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/embedded/internal"
-import { open } from "../../src/index.ts"
+import { open as openBytes } from "@reefkv/embedded"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-must-exist-"))
 afterAll(() => rmSync(folder, { recursive: true }))

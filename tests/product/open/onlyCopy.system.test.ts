@@ -14,9 +14,9 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { open as openBytes } from "@reefkv/embedded/internal"
+import { open as openBytes } from "@reefkv/embedded"
 import { rowSum } from "@reefkv/engine"
-import { collection, type DatabaseEvent, open, unchecked } from "../../src/index.ts"
+import { collection, type DatabaseEvent, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-only-copy-"))
 afterAll(() => rmSync(root, { recursive: true }))
@@ -73,7 +73,7 @@ test.each([
       await db.in(notes).put([round], "new")
       expect([await db.in(notes).get(1), await db.in(notes).get(999)]).toEqual(["new", textOf(999)])
     }
-    const cli = join(import.meta.dir, "../../src/cli/reefkv.ts")
+    const cli = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     const { exitCode, stdout } = Bun.spawnSync([process.execPath, cli, "ctl", "--data", directory, "status"])
     expect([exitCode, String(stdout)]).toEqual([1, expect.stringContaining("the data is damaged: ")])
   },

@@ -4,10 +4,10 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { z } from "zod"
-import { awaitCondition } from "../../../process/src/testing/awaitCondition.ts"
-import { collection, type Database, open, unchecked } from "../../src/index.ts"
-import { databaseForEachTest } from "../../src/testing.ts"
-import driver from "../../src/unstorage.ts"
+import { awaitCondition } from "../../../packages/node/src/testing/awaitCondition.ts"
+import { collection, type Database, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { databaseForEachTest } from "../../../packages/reefkv/src/testing.ts"
+import driver from "../../../packages/reefkv/src/unstorage.ts"
 
 const home = process.cwd()
 let folder: string

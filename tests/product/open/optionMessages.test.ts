@@ -1,10 +1,10 @@
 /** A refusal names the part that is wrong. It must not state only a rule that the value seems to meet. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { s3SettingsOf } from "../../../archive/src/s3/settings.ts"
-import { layoutsOf } from "../../../sql/src/layout.ts"
-import { nodeFlags, withEngine } from "../../src/cluster/nodeFlags.ts"
-import { collection, connect, open, unchecked } from "../../src/index.ts"
+import { s3SettingsOf } from "../../../packages/backup/src/archive/s3/settings.ts"
+import { nodeFlags, withEngine } from "../../../packages/reefkv/src/cluster/nodeFlags.ts"
+import { collection, connect, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { layoutsOf } from "../../../packages/sql/src/layout.ts"
 
 const secret = Buffer.from("hunter2")
 const host = "127.0.0.1"

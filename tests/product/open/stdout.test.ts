@@ -1,11 +1,11 @@
 /** stdout belongs to the program, so the library logs to stderr. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { runCall } from "@reefkv/client/internal"
+import { runCall } from "@reefkv/client"
 import { Effect, Layer } from "effect"
-import { makeEmbeddedClient } from "../../../embedded/src/clients/embeddedClient.ts"
-import { engineFactory } from "../../../engine-sqlite/src/store/store.ts"
-import { catchUpUntilDone } from "../../src/backup/catchUpRuns.ts"
-import { open } from "../../src/index.ts"
+import { makeEmbeddedClient } from "../../../packages/embedded/src/clients/embeddedClient.ts"
+import { engineFactory } from "../../../packages/engine-sqlite/src/store/store.ts"
+import { catchUpUntilDone } from "../../../packages/reefkv/src/backup/catchUpRuns.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { scratch } from "../salvage/support.ts"
 
 afterEach(() => mock.restore())

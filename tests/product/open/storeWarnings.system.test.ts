@@ -1,9 +1,9 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { EngineError } from "@reefkv/engine"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { makeWorkplace } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { DataReclaimer } from "../../../engine-sqlite/src/space/DataReclaimer.ts"
-import { open } from "../../src/index.ts"
+import { DataReclaimer } from "../../../packages/engine-sqlite/src/space/DataReclaimer.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 
 afterEach(() => mock.restore())
 

@@ -1,7 +1,7 @@
 /** A machine with today's tools and an empty home folder, on which commands are typed into a shell. */
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { run } from "../installable.ts"
 
 /** The variables without which some machines cannot reach the registry. No other variable is passed on. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { withoutAssignedFields } from "../../scripts/assignedFields.ts"
+import { withoutAssignedFields } from "../../../packages/reefkv/scripts/assignedFields.ts"
 
 test("spaces replace a field that the constructor assigns, and the instance has the same properties", () => {
   const code = "class A { a; b; c = 3; constructor(x) { const y = x + 1; this.a = y } }"

@@ -1,7 +1,7 @@
 /** The package's build rewrites functions so that they load faster. They must do the same as before. */
 import { expect, test } from "bun:test"
 import { decode, encode } from "@jridgewell/sourcemap-codec"
-import { callNotes, compileHints, editCode, editSourceMap } from "../../scripts/compileHints.ts"
+import { callNotes, compileHints, editCode, editSourceMap } from "../../../packages/reefkv/scripts/compileHints.ts"
 
 /** Runs the code, and gives it the hints for the calls that it has made. */
 const hinted = (code) => {

@@ -6,17 +6,17 @@ import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import { type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import { backUpWithRoles } from "../backup/withRole.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-executable-"))
 const executable = process.env["TEST_EXECUTABLE"] ?? join(root, "reefkv")
-const deploy = join(import.meta.dir, "../../../../deploy")
+const deploy = join(import.meta.dir, "../../../deploy")
 const buildTimeoutMs = 120_000
 
 beforeAll(() => {
   if (process.env["TEST_EXECUTABLE"] !== undefined) return
-  const program = join(import.meta.dir, "../../../../scripts/executable.ts")
+  const program = join(import.meta.dir, "../../../scripts/executable.ts")
   const target = `${process.platform}-${process.arch}`
   const { exitCode, stderr } = Bun.spawnSync([process.execPath, program, target, executable])
   if (exitCode !== 0) throw new Error(`the executable cannot be built:\n${stderr}`)

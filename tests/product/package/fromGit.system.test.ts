@@ -4,7 +4,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { build } from "esbuild"
-import { deadLinks } from "../../../../scripts/deadLinks.ts"
+import { deadLinks } from "../../../scripts/deadLinks.ts"
 import { writeRepository } from "../installable.ts"
 import { gitInstalls, wordsOf } from "../readmeCommands.ts"
 

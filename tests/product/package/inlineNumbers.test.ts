@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { inlineNumbers } from "../../scripts/inlineNumbers.ts"
+import { inlineNumbers } from "../../../packages/reefkv/scripts/inlineNumbers.ts"
 
 test("a numeric constant is replaced by blanks", () => {
   expect(inlineNumbers("var a = 1e4;\nf(a, (a) => a++);")).toEqual({

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
-import { whyNodeIsTooOld } from "@reefkv/database/internal"
-import { engines } from "../../../../package.json"
-import { refuseNode } from "../../git/runtime.js"
+import { whyNodeIsTooOld } from "@reefkv/database"
+import { engines } from "../../../package.json"
+import { refuseNode } from "../../../packages/reefkv/git/runtime.js"
 
 test.each(["20.20.2", "22.23.3", "24.21.0", "25.9.0", "26.0.0", "26.15.1", "100.0.0"])(
   "Node %s is refused exactly if `engines` excludes it",

@@ -25,11 +25,11 @@ import {
 import { tmpdir } from "node:os"
 import { delimiter, dirname, join } from "node:path"
 import { decode } from "@jridgewell/sourcemap-codec"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { deadLinks } from "../../../../scripts/deadLinks.ts"
-import { makeRealCluster } from "../../../client/test/RealCluster.ts"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { makeRealCluster } from "../../../packages/client/test/RealCluster.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import { deadLinks } from "../../../scripts/deadLinks.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
 import { runExample } from "../readmeCommands.ts"
@@ -190,7 +190,7 @@ for (const { path, version } of supportedNodes) {
   test(
     `Node ${version} runs the README's example in a project without "type": "module"`,
     () => {
-      const readme = readFileSync(join(import.meta.dir, "../../../../README.md"), "utf8")
+      const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
       const [, example] = /^```ts\n(.*?)^```$/ms.exec(readme)
       const [, file] = runExample.split(" ")
       const cwd = mkdtempSync(join(user, "readme-"))
@@ -283,7 +283,7 @@ test("the command line has the processes of a cluster, the dashboard, and the co
 })
 
 const copyExampleEngine = (): void => {
-  const source = readFileSync(join(import.meta.dir, "../../../../examples/engine/logEngine.ts"), "utf8")
+  const source = readFileSync(join(import.meta.dir, "../../../examples/engine/logEngine.ts"), "utf8")
   writeFileSync(join(user, "logEngine.mjs"), new Bun.Transpiler({ loader: "ts" }).transformSync(source))
 }
 
@@ -471,18 +471,18 @@ test.each([
   [
     [
       "../effect/patch",
-      "../../../database/test/schemas/passedOn",
-      "../../../database/test/schemas/unknownFields",
-      "../../../database/test/collections/writes/writeBase"
+      "../../../packages/database/test/schemas/passedOn",
+      "../../../packages/database/test/schemas/unknownFields",
+      "../../../packages/database/test/collections/writes/writeBase"
     ],
     "."
   ],
   // Their other tests need several processes on virtual time.
   [
     [
-      "../../../database/test/collections/shapes/indexDefaults",
-      "../../../database/test/collections/shapes/unstoredValues",
-      "../../../database/test/collections/writes/writeRule"
+      "../../../packages/database/test/collections/shapes/indexDefaults",
+      "../../../packages/database/test/collections/shapes/unstoredValues",
+      "../../../packages/database/test/collections/writes/writeRule"
     ],
     "^(?!.*a default from the clock gives).*(zod|valibot|arktype|Effect)"
   ]
@@ -491,7 +491,7 @@ test.each([
   (names, pattern) => {
     const files = names.map((name) => join(import.meta.dir, `${name}.test.ts`))
     const flags = [`--preload=${join(import.meta.dir, "../onBuiltPackage.ts")}`, `--timeout=${installTimeoutMs}`]
-    const workspace = join(import.meta.dir, "../../../..")
+    const workspace = join(import.meta.dir, "../../..")
     run([process.execPath, "test", ...flags, "-t", pattern, ...files], workspace, { TEST_PACKAGE: built })
   },
   installTimeoutMs
@@ -640,8 +640,7 @@ test("the simulator is loaded only by a call of simulate", () => {
     return found
   }
   const hasSimulator = (name: string): boolean =>
-    existsSync(join(built, `${name}.map`)) &&
-    readFileSync(join(built, `${name}.map`), "utf8").includes("sim-world/src/")
+    existsSync(join(built, `${name}.map`)) && readFileSync(join(built, `${name}.map`), "utf8").includes("sim/src/")
   expect(readdirSync(built).filter((name) => name.endsWith(".js") && hasSimulator(name))).not.toEqual([])
   expect([...loadedBy("index.js"), ...loadedBy("testing.js")].filter(hasSimulator)).toEqual([])
 })

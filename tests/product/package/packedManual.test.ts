@@ -3,8 +3,8 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { deadLinks } from "../../../../scripts/deadLinks.ts"
-import { writeManual } from "../../scripts/manual.ts"
+import { writeManual } from "../../../packages/reefkv/scripts/manual.ts"
+import { deadLinks } from "../../../scripts/deadLinks.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-manual-"))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { transformSync } from "esbuild"
-import { shortConstants } from "../../scripts/shortConstants.ts"
-import { programOf } from "../../scripts/topLevel.ts"
+import { shortConstants } from "../../../packages/reefkv/scripts/shortConstants.ts"
+import { programOf } from "../../../packages/reefkv/scripts/topLevel.ts"
 
 const shortened = (code: string) => shortConstants(code, programOf(code))
 

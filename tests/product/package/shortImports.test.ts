@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { shortImports } from "../../scripts/shortImports.ts"
+import { shortImports } from "../../../packages/reefkv/scripts/shortImports.ts"
 
 test("an import gets a short name that the module does not use", () => {
   expect(

@@ -1,6 +1,6 @@
 /** What a feature of the sweep is, and what it gets to work with. */
 import { z } from "zod"
-import type { Collection, Database, LiveTable } from "../../src/index.ts"
+import type { Collection, Database, LiveTable } from "../../../packages/reefkv/src/index.ts"
 import { type Changes, type Entry, type Key, type Lane, type Model, type Row, same } from "./Model.ts"
 
 /** The number of items that a feature passes to one call, or gets from one, and the bytes of each value. */

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { inPart } from "../../../../scripts/hunt/part.ts"
-import { seedOr } from "../../../../scripts/testSeed.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { allCases, needsArchive } from "./cases.ts"
 import { sweep } from "./sweep.ts"
 

@@ -1,5 +1,5 @@
 /**
- * `bun packages/reefkv/test/pairs/main.ts [FLAGS] [CASE...]` runs features at the same time on each way to open a database, and
+ * `bun tests/product/pairs/main.ts [FLAGS] [CASE...]` runs features at the same time on each way to open a database, and
  * exits with 1 if a case fails. Without names it runs all cases (cases.ts). `TEST_CHECKOUT` selects another release.
  *
  *   --sample   Runs only the sample that CI runs.
@@ -10,7 +10,7 @@
  *   --verbose  Prints each case that has passed, with its time.
  */
 import { parseArgs } from "node:util"
-import { parseSeed, seedOr } from "../../../../scripts/testSeed.ts"
+import { parseSeed, seedOr } from "../../../scripts/testSeed.ts"
 import { parseOrExit } from "../sweepArguments.ts"
 import { allCases, caseOf, nameOf, sampleOf } from "./cases.ts"
 import { sweep } from "./sweep.ts"

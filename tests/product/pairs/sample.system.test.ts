@@ -1,7 +1,7 @@
 /** The sample of the sweep in main.ts, and the checks that the sweep itself covers what it says. */
 import { expect, test } from "bun:test"
-import { seedOr } from "../../../../scripts/testSeed.ts"
-import { PageSize } from "../../../database/src/store/PageSize.ts"
+import { PageSize } from "../../../packages/database/src/store/PageSize.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { allCases, caseOf, nameOf, paired, sampleOf } from "./cases.ts"
 import { features } from "./features/all.ts"
 import { type Entry, Model } from "./Model.ts"

@@ -1,7 +1,7 @@
 /** Runs cases in processes of their own, so that a crash or a hang fails one case and not the sweep. */
 import { join } from "node:path"
-import { freeAddresses, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/process/testing"
-import { withoutThreads } from "../../../../scripts/runTests.ts"
+import { freeAddresses, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import { withoutThreads } from "../../../scripts/runTests.ts"
 import { type Case, nameOf, needsArchive, needsEmptyDatabase } from "./cases.ts"
 import { ways } from "./ways.ts"
 
@@ -17,7 +17,7 @@ export interface SweepOptions {
 
 const commandOf = (names: ReadonlyArray<string>): string => {
   const checkout = process.env["TEST_CHECKOUT"]
-  return `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun packages/reefkv/test/pairs/main.ts ${names.join(" ")}`
+  return `${checkout ? `TEST_CHECKOUT=${checkout} ` : ""}bun tests/product/pairs/main.ts ${names.join(" ")}`
 }
 
 const outputOf = ({ lines, name }: RealProcess): Array<string> =>

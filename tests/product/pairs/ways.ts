@@ -2,17 +2,15 @@
 import { join } from "node:path"
 import { Engine } from "@reefkv/engine"
 import type { SqliteEngineHandle } from "@reefkv/engine-sqlite"
-import { awaitCondition, fetchJson, flagArgs, steadyLeaderFlags } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, flagArgs, steadyLeaderFlags } from "@reefkv/node/testing"
 import { Context, Effect, Layer } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
-import type { Database, DatabaseEvent, OpenOptions } from "../../src/index.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import type { Database, DatabaseEvent, OpenOptions } from "../../../packages/reefkv/src/index.ts"
 import { inCheckout, open } from "../salvage/product.ts"
 import { PlannedFailure } from "./Feature.ts"
 import { same } from "./Model.ts"
 
-const { embeddedOf }: typeof import("@reefkv/database/internal") = await import(
-  inCheckout("database/src/internal/index.ts")
-)
+const { embeddedOf }: typeof import("@reefkv/database") = await import(inCheckout("database/src/internal/index.ts"))
 
 export interface Opened {
   readonly db: Database

@@ -2,7 +2,7 @@
 
 import { closeSync, cpSync, existsSync, mkdirSync, openSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { run } from "../installable.ts"
 
 const armLibraries = "/usr/aarch64-linux-gnu"

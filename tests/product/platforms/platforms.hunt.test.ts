@@ -9,7 +9,7 @@ import { startEmulators, whyNoEmulators } from "./Emulators.ts"
 
 const timeoutMs = 1_200_000
 const whyNot = whyNoEmulators()
-const readme = readFileSync(join(import.meta.dir, "../../../../README.md"), "utf8")
+const readme = readFileSync(join(import.meta.dir, "../../../README.md"), "utf8")
 const example = /^```ts\n(.*?)^```$/ms.exec(readme)[1]
 const printed = Array.from(example.matchAll(/^\/\/ → (.*)$/gm), ([, line]) => `${line}\n`).join("")
 

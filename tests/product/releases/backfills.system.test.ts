@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as today from "../../src/index.ts"
+import * as today from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 

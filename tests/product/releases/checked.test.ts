@@ -1,8 +1,8 @@
 /** The saved position of a check, and a halt that is not final. make.ts wrote the files. */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
-import { open } from "@reefkv/embedded/internal"
-import { resumedCheck } from "@reefkv/engine/internal"
+import { open } from "@reefkv/embedded"
+import { resumedCheck } from "@reefkv/engine"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Effect } from "effect"
 import { archivesOf, pairsIn, unpack } from "./archives.ts"

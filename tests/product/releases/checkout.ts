@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
-import { changesSince } from "../../../../scripts/changelog.ts"
+import { changesSince } from "../../../scripts/changelog.ts"
 
-const root = join(import.meta.dir, "../../../..")
+const root = join(import.meta.dir, "../../..")
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "reefkv-releases")
 
 /** The release whose manual must keep working, and the only one that must run beside today's source. */

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
-import workspace from "../../../../package.json" with { type: "json" }
+import workspace from "../../../package.json" with { type: "json" }
 import { releases } from "./archives.ts"
 import { previousRelease } from "./checkout.ts"
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import * as reefkv from "../../src/index.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { archiveKey, continuousDefinitions, orders } from "./continuousSample.ts"

@@ -1,8 +1,8 @@
 /** The conversions that a release has finished or begun can be used, finished and undone. make.ts wrote the files. */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
-import { directoryBytes } from "@reefkv/process/testing"
-import * as reefkv from "../../src/index.ts"
+import { directoryBytes } from "@reefkv/node/testing"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { convert, undo } from "../convert/support.ts"
 import { archivesOf, pairsIn, unpack } from "./archives.ts"
 import { clicks, unorderedQueue } from "./convertedSample.ts"

@@ -8,7 +8,7 @@ import { librariesIn } from "./libraries.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
 
 const { commit, version } = previousRelease
-const today = join(import.meta.dir, "../../../..")
+const today = join(import.meta.dir, "../../..")
 const rowsPerRun = 300
 
 const bundles = mkdtempSync(join(tmpdir(), "reefkv-bundles-"))

@@ -1,5 +1,5 @@
 import { expect } from "bun:test"
-import * as reefkv from "../../src/index.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { agedDefinitions, people } from "./agedSample.ts"
 
 const defined = agedDefinitions(reefkv)

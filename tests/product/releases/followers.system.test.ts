@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as today from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import * as today from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
 const { commit, version } = previousRelease

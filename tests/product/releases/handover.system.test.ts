@@ -1,7 +1,7 @@
 /** After a handover in a release, each container goes on with all data, and so does a fresh one. make.ts wrote the files. */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
-import * as reefkv from "../../src/index.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { handoverDefinitions, tickCount } from "./handoverSample.ts"

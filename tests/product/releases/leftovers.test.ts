@@ -4,11 +4,10 @@
  * cannot open the files of 0.13, so their `makeDatabase` wrote to an open store of 0.13, as it would to a cluster.
  */
 import { describe, expect, test } from "bun:test"
-import { indexOf, tuplesWith } from "@reefkv/format"
-import { packKey } from "@reefkv/format/internal"
+import { indexOf, packKey, tuplesWith } from "@reefkv/database"
 import { z } from "zod"
-import { collection, unchecked } from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import { collection, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { archivesOf } from "./archives.ts"
 import { openSample } from "./openSample.ts"

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
-import { open } from "@reefkv/embedded/internal"
-import { directoryBytes } from "@reefkv/process/testing"
+import { open } from "@reefkv/embedded"
+import { directoryBytes } from "@reefkv/node/testing"
 import { archivesOf, hasDigests, unpack } from "./archives.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
 

@@ -2,10 +2,10 @@
 import { describe, expect, test } from "bun:test"
 import { linkSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { directoryBytes } from "@reefkv/process/testing"
+import { directoryBytes } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { hasFailedPageCheck, pageCheck } from "../../../core/src/raftstore/workers/pageCheck.ts"
-import { check, dataPath, keyOf, reclaimAll, withEngine } from "../../../engine-sqlite/test/digestFiles.ts"
+import { hasFailedPageCheck, pageCheck } from "../../../packages/core/src/raftstore/workers/pageCheck.ts"
+import { check, dataPath, keyOf, reclaimAll, withEngine } from "../../../packages/engine-sqlite/test/digestFiles.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { copies, markedRows } from "./markedSample.ts"
 

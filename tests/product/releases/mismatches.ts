@@ -1,4 +1,4 @@
-import { verifyRows } from "@reefkv/engine/internal"
+import { verifyRows } from "@reefkv/engine"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import Database from "better-sqlite3"
 import { Effect } from "effect"

@@ -1,8 +1,8 @@
 /** Queues on which consumers of 0.3 and 0.4 have worked lose no message, id or dead letter. oldConsumersSample.ts wrote them. */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
-import * as reefkv from "../../src/index.ts"
-import { advanceClock } from "../../src/testing.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { unpack } from "./archives.ts"
 import { oldConsumersArchive, queueOf } from "./oldConsumersSample.ts"

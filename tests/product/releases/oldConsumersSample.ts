@@ -2,7 +2,7 @@
  * Queues on which consumers of 0.3 and 0.4 have worked, without keeping the helper rows up to date. The sample needs
  * three releases at once, so this file writes it, and not make.ts:
  *
- *     bun packages/reefkv/test/releases/oldConsumersSample.ts
+ *     bun tests/product/releases/oldConsumersSample.ts
  *
  * Release 0.13 sends the messages of "by-0.3" and "by-0.4", and the named release consumes them. The queue "only-0.3"
  * is written by 0.3 alone. Each message's value is also its id, if it has one. The sample has no consumer of 0.5,

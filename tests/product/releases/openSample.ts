@@ -1,5 +1,5 @@
 import { join } from "node:path"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { unpack } from "./archives.ts"
 
 /** Opens the folder `store` of an archive, and collects the types of its events. */

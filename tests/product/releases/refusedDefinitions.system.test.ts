@@ -3,8 +3,8 @@ import { expect, test } from "bun:test"
 import { mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { collection, open, unchecked } from "../../src/index.ts"
-import driver from "../../src/unstorage.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import driver from "../../../packages/reefkv/src/unstorage.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
 const released = async (file: string) =>

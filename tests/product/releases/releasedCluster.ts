@@ -1,10 +1,10 @@
 /** Starts the saved cluster of a release in this process, and checks its sample. */
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
-import { type LocalClusterOptions, startLocalCluster } from "@reefkv/process"
-import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+import { type LocalClusterOptions, startLocalCluster } from "@reefkv/node"
+import { awaitCondition, quickStoreFlags } from "@reefkv/node/testing"
 import { Clock, Effect, Logger } from "effect"
-import { runAt } from "../../../ctl/test/support/runCtl.ts"
+import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
 import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
 

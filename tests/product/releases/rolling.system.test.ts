@@ -1,6 +1,6 @@
 /** The rolling upgrade of a cluster from the previous release, and the way back. See runningCluster.ts. */
 import { test } from "bun:test"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { previousRelease } from "./checkout.ts"
 import { ctl } from "./releasedCluster.ts"
 import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"

@@ -1,6 +1,6 @@
 /** The section "A cluster without TLS" of docs/guide/upgrade.md, and its rollback. See runningCluster.ts. */
 import { expect, test } from "bun:test"
-import { directoryBytes } from "@reefkv/process/testing"
+import { directoryBytes } from "@reefkv/node/testing"
 import { previousRelease } from "./checkout.ts"
 import { cannotRun, machines, startRelease } from "./runningCluster.ts"
 

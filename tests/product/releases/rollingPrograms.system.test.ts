@@ -3,14 +3,14 @@ import { describe, expect, test } from "bun:test"
 import { cpSync, mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { awaitCondition, type RealProcess, spawnProcess } from "@reefkv/process/testing"
-import * as reefkv from "../../src/index.ts"
+import { awaitCondition, type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { pairsIn, unpack } from "./archives.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 import { rawPairs } from "./sample.ts"
 import { writerDefinitions } from "./writer.ts"
 
-const today = join(import.meta.dir, "../../../..")
+const today = join(import.meta.dir, "../../..")
 const waitMs = 120_000
 const { mails, orders } = writerDefinitions(reefkv)
 

@@ -5,10 +5,10 @@
 import { expect } from "bun:test"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { awaitCondition, fetchJson, flagArgs, makeWorkplace, spawnProcess } from "@reefkv/process/testing"
+import { awaitCondition, fetchJson, flagArgs, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
-const today = join(import.meta.dir, "../../../..")
+const today = join(import.meta.dir, "../../..")
 export const machines = [1, 2, 3]
 export const waitMs = 120_000
 export const cannotRun = process.platform !== "linux" || !hasCommit(previousRelease.commit)

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as current from "../../src/index.ts"
+import * as current from "../../../packages/reefkv/src/index.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
 const { commit, version } = previousRelease

@@ -3,10 +3,10 @@ import { expect, test } from "bun:test"
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { openLocation, readTimeline } from "@reefkv/backup/internal"
-import { awaitCondition } from "@reefkv/process/testing"
+import { openLocation, readTimeline } from "@reefkv/backup"
+import { awaitCondition } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import * as current from "../../src/index.ts"
+import * as current from "../../../packages/reefkv/src/index.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 
 const { commit, version } = previousRelease

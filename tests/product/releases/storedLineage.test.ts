@@ -1,11 +1,11 @@
 /** The lineages that a release stored still prove which writes were kept: docs/internals/feed-history.md. make.ts wrote them. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { open } from "@reefkv/embedded/internal"
+import { open } from "@reefkv/embedded"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
 import { Effect } from "effect"
-import { judgePosition, readLineage } from "../../../core/src/raftstore/disk/lineage.ts"
-import { readApplyState, readRegionState } from "../../../core/src/raftstore/disk/records.ts"
+import { judgePosition, readLineage } from "../../../packages/core/src/raftstore/disk/lineage.ts"
+import { readApplyState, readRegionState } from "../../../packages/core/src/raftstore/disk/records.ts"
 import { unpack } from "./archives.ts"
 
 const lineageIn = (directory: string, regionId: number) =>

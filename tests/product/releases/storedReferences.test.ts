@@ -1,7 +1,7 @@
 /** The references that a release stored are enforced. make.ts wrote them. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import * as reefkv from "../../src/index.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { bareDefinition } from "./referencesSample.ts"

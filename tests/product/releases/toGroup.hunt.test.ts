@@ -1,6 +1,6 @@
 /** The upgrade with separate processes. See runningCluster.ts. */
 import { test } from "bun:test"
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { previousRelease } from "./checkout.ts"
 import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"
 

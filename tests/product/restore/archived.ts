@@ -1,5 +1,5 @@
-import { awaitCondition } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { awaitCondition } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { order, orders } from "../backup/shop.ts"
 
 /** Fills an archive with two orders. A `clear()` and a third order follow the returned time. */

@@ -1,10 +1,10 @@
 /** No background work changes a database while a restore has marked it. */
 
 import { expect, test } from "bun:test"
-import { embeddedEndpoint } from "@reefkv/backup/internal"
-import { guardRestores, makeKv } from "@reefkv/client/internal"
-import { clientsOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { collection, queue, unchecked } from "../../src/index.ts"
+import { embeddedEndpoint } from "@reefkv/backup"
+import { guardRestores, makeKv } from "@reefkv/client"
+import { clientsOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
+import { collection, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { virtualStore } from "../virtualStore.ts"
 
 test("expiry, fills, consumers and schedules wait for the end of a restore", async () => {

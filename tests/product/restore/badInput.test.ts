@@ -1,7 +1,6 @@
 /** A restore refuses what it cannot restore exactly, names the cause, and leaves nothing that looks whole. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { logName, readTimeline, restoreAt, restoreIfEmpty, verifyArchive } from "@reefkv/backup/internal"
+import { logName, makeMemoryArchive, readTimeline, restoreAt, restoreIfEmpty, verifyArchive } from "@reefkv/backup"
 import { Deferred, Effect } from "effect"
 import { inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
 

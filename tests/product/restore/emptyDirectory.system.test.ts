@@ -1,7 +1,7 @@
 /** `restoreIfEmpty` for a directory that has a database without keys, for example because a build step has opened it. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { makePrograms } from "../backup/programs.ts"
 import { look } from "../backup/shop.ts"
 import { archiveOrders } from "./archived.ts"

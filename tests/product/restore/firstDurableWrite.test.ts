@@ -1,12 +1,12 @@
 /** The writer's feed scans the stored versions only if they can include a commit that it needs. */
 import { expect, spyOn, test } from "bun:test"
 import { join } from "node:path"
-import { openLoader } from "@reefkv/embedded/internal/staging"
+import { openLoader } from "@reefkv/embedded/tools"
 import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { mayHaveCommits } from "../../../backup/src/handover/differences.ts"
-import { ChangeScan } from "../../../storage/src/feed/ChangeScan.ts"
-import { RecentCommits } from "../../../storage/src/feed/RecentCommits.ts"
+import { mayHaveCommits } from "../../../packages/backup/src/handover/differences.ts"
+import { ChangeScan } from "../../../packages/storage/src/feed/ChangeScan.ts"
+import { RecentCommits } from "../../../packages/storage/src/feed/RecentCommits.ts"
 import { scratch } from "../salvage/support.ts"
 import { inWorld, openStore } from "../writerWorld.ts"
 

@@ -1,10 +1,10 @@
 /** A start with `restoreIfEmpty` searches its data for unsent commits, unless it knows that there are none. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { join } from "node:path"
-import { openStore } from "@reefkv/embedded/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
-import * as differences from "../../../backup/src/handover/differences.ts"
-import { openWithBackup } from "../../src/backup/openWithBackup.ts"
+import { openStore } from "@reefkv/embedded"
+import { Memory } from "@reefkv/wire"
+import * as differences from "../../../packages/backup/src/handover/differences.ts"
+import { openWithBackup } from "../../../packages/reefkv/src/backup/openWithBackup.ts"
 import { scratch } from "../salvage/support.ts"
 import { useVirtualTime } from "../virtualTime.ts"
 

@@ -1,7 +1,6 @@
 /** A restore that follows an archive, on virtual time. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { compareData, finishFollowing, followRestore, restoreAt, runWriter } from "@reefkv/backup/internal"
+import { compareData, finishFollowing, followRestore, makeMemoryArchive, restoreAt, runWriter } from "@reefkv/backup"
 import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { dayMs, gated, inWorld, moment, namesIn, openStore, startWriter, until } from "../writerWorld.ts"

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { connectEndpoint, restore } from "@reefkv/backup/internal"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { connectEndpoint, restore } from "@reefkv/backup"
+import { makeWorkplace } from "@reefkv/node/testing"
 import { Effect, Exit, Fiber, Latch, Scope } from "effect"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { startClusterIn } from "../../../ctl/test/support/cluster.ts"
-import { collection, connect, type Database, open, unchecked } from "../../src/index.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { startClusterIn } from "../../../packages/ctl/test/support/cluster.ts"
+import { collection, connect, type Database, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
 
 const users = collection("users", { key: [Number], value: unchecked() })

@@ -1,11 +1,9 @@
 /** The gate of a half-restored database, for a client that knows of the mark only by asking, as in a cluster. */
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { abandonRestore, restoreAt } from "@reefkv/backup/internal"
-import { KvError } from "@reefkv/client"
-import { guardRestores, makeKv } from "@reefkv/client/internal"
+import { abandonRestore, makeMemoryArchive, restoreAt } from "@reefkv/backup"
+import { guardRestores, KvError, makeKv } from "@reefkv/client"
 import { Effect } from "effect"
-import { clientsOf } from "../../../embedded/src/inProcess/StorePart.ts"
+import { clientsOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { openStore, startWriter, until } from "../writerWorld.ts"
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { backUp, restore } from "@reefkv/backup/internal"
+import { backUp, restore } from "@reefkv/backup"
 import { Effect } from "effect"
 import { openStore } from "../writerWorld.ts"
 

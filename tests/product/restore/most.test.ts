@@ -1,6 +1,6 @@
 /** A restore gives the most that its archive allows, and says what it could not know. */
 import { expect, test } from "bun:test"
-import { logName, readLogObject, readTimeline, restoreAt, verifyArchive } from "@reefkv/backup/internal"
+import { logName, readLogObject, readTimeline, restoreAt, verifyArchive } from "@reefkv/backup"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { dayMs, inWorld, moment, openStore, startWriter } from "../writerWorld.ts"

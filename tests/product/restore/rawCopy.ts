@@ -1,8 +1,7 @@
 /** Adds a raw copy to an archive, as releases up to 0.13 did when raw keys had changed. */
-import { within } from "@reefkv/archive/internal"
-import { basePrefix, logName, readTimeline, writeBase } from "@reefkv/backup/internal"
+import { basePrefix, logName, readTimeline, within, writeBase } from "@reefkv/backup"
 import { Effect } from "effect"
-import { encodeLogObject } from "../../../backup/src/log/LogObject.ts"
+import { encodeLogObject } from "../../../packages/backup/src/log/LogObject.ts"
 
 /** No writer may be running. */
 export const addRawCopy = Effect.fnUntraced(function* ({ endpoint }, archive) {

@@ -1,13 +1,12 @@
 /** A restore that is only paused while another one replaces it. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { backUp, embeddedEndpoint, PreviousEnded, restore } from "@reefkv/backup/internal"
-import { encode, kvrpcpb, metapb, tikvpb } from "@reefkv/wire"
-import { fenceSource } from "@reefkv/wire/internal"
+import { backUp, embeddedEndpoint, PreviousEnded, restore } from "@reefkv/backup"
+import { encode, fenceSource, kvrpcpb, metapb, tikvpb } from "@reefkv/wire"
 import { Effect, Fiber, Latch } from "effect"
-import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { begunWrite } from "../../../embedded/src/sharing/owner/recordedWrites.ts"
-import { replayWrites } from "../../../embedded/src/sharing/owner/replayWrites.ts"
+import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
+import { begunWrite } from "../../../packages/embedded/src/sharing/owner/recordedWrites.ts"
+import { replayWrites } from "../../../packages/embedded/src/sharing/owner/replayWrites.ts"
 import { scratch } from "../salvage/support.ts"
 import { openStore } from "../writerWorld.ts"
 

@@ -1,6 +1,6 @@
 /** The log is applied exactly: for keys of any bytes, and after an interruption. */
 import { expect, test } from "bun:test"
-import { restoreAt } from "@reefkv/backup/internal"
+import { restoreAt } from "@reefkv/backup"
 import { Effect, Stream } from "effect"
 import { inWorld, openStore, startWriter } from "../writerWorld.ts"
 

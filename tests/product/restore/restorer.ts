@@ -1,7 +1,7 @@
 /** `restorer.ts ARCHIVE DIRECTORY [STEP]` opens the directory with `restoreIfEmpty`, or kills itself in a step of its restore. */
-import { openLocation, restoreDirectoryIfEmpty, restoreOpenIfEmpty } from "@reefkv/backup/internal"
+import { openLocation, restoreDirectoryIfEmpty, restoreOpenIfEmpty } from "@reefkv/backup"
 import { Effect } from "effect"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { look } from "../backup/shop.ts"
 import { openStore } from "../writerWorld.ts"
 

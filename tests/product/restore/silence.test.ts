@@ -7,7 +7,7 @@ import {
   restoreDirectoryIfEmpty,
   restoreIfEmpty,
   tellingSilence
-} from "@reefkv/backup/internal"
+} from "@reefkv/backup"
 import { Clock, Effect } from "effect"
 import { makePrograms } from "../backup/programs.ts"
 import { virtualStore } from "../virtualStore.ts"

@@ -1,7 +1,6 @@
 /** An archive with two bases, and views of it with faults. */
 import { expect } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { readTimeline } from "@reefkv/backup/internal"
+import { makeMemoryArchive, readTimeline } from "@reefkv/backup"
 import { Effect } from "effect"
 import { dayMs, moment, startWriter, viewOf } from "../writerWorld.ts"
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { join } from "node:path"
-import { open } from "../../src/index.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { compareSalvage, makeSamples } from "./trials.ts"
 import { checkReads } from "./workload.ts"

@@ -1,7 +1,7 @@
 /** One damage trial on an embedded database. Each use gets its own copy, so that no use is warned by what another has found. */
 import { cpSync } from "node:fs"
 import { join } from "node:path"
-import type { Database, DatabaseEvent, OpenOptions } from "../../src/index.ts"
+import type { Database, DatabaseEvent, OpenOptions } from "../../../packages/reefkv/src/index.ts"
 import { open } from "./product.ts"
 import { scratch } from "./support.ts"
 import { compareSalvage, type Sample } from "./trials.ts"

@@ -1,5 +1,5 @@
 /**
- * `bun packages/reefkv/test/salvage/main.ts [FLAGS]` runs the damage trials, and exits with 1 if one violates the invariant of
+ * `bun tests/product/salvage/main.ts [FLAGS]` runs the damage trials, and exits with 1 if one violates the invariant of
  * verdict.ts. The defaults of the flags are below.
  *
  *   --seed        Chooses the sample's writes and the damage. A seed repeats the embedded trials; the files of the three
@@ -17,8 +17,8 @@
 
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { freeAddresses } from "@reefkv/process/testing"
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { freeAddresses } from "@reefkv/node/testing"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { tryAlone } from "./alone.ts"
 import { damageAtRandom, lostWrites, misplacedPages, someOf } from "./damages.ts"
 import { scratch } from "./support.ts"

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { cpSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses } from "@reefkv/process/testing"
-import { open } from "../../src/index.ts"
+import { freeAddresses } from "@reefkv/node/testing"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { salvage, scratch } from "./support.ts"
 
 const shared = scratch()
@@ -36,7 +36,7 @@ test.each(["scheduler", "scheduler/raft.journal0"])(
     using files = scratch()
     cpSync(afterPowerLoss, files.source, { recursive: true })
     rmSync(join(files.source, name), { recursive: true })
-    const program = join(import.meta.dir, "../../src/cli/reefkv.ts")
+    const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     const { exitCode, stdout } = Bun.spawnSync([
       process.execPath,
       program,

@@ -2,9 +2,8 @@
 import { join, resolve } from "node:path"
 import { placeIn } from "../releases/placeIn.ts"
 
-const checkout = resolve(process.env["TEST_CHECKOUT"] ?? join(import.meta.dir, "../../../.."))
+const checkout = resolve(process.env["TEST_CHECKOUT"] ?? join(import.meta.dir, "../../.."))
 export const inCheckout = (path: string): string => placeIn(checkout, path)
 
-export const { collection, connect, open, queue, unchecked }: typeof import("../../src/index.ts") = await import(
-  inCheckout("reefkv/src/index.ts")
-)
+export const { collection, connect, open, queue, unchecked }: typeof import("../../../packages/reefkv/src/index.ts") =
+  await import(inCheckout("reefkv/src/index.ts"))

@@ -1,15 +1,14 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { open as openKv } from "@reefkv/embedded/internal"
-import { salvageToStage } from "@reefkv/embedded/internal/salvage"
-import { openLoader } from "@reefkv/embedded/internal/staging"
-import { packKey } from "@reefkv/format"
-import { directoryBytes } from "@reefkv/process/testing"
+import { packKey } from "@reefkv/database"
+import { open as openKv } from "@reefkv/embedded"
+import { openLoader, salvageToStage } from "@reefkv/embedded/tools"
+import { directoryBytes } from "@reefkv/node/testing"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
-import { copyRunningStore } from "../../../engine/src/testing/copyRunningStore.ts"
-import { open } from "../../src/index.ts"
+import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { damageAtRandom } from "./damages.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { makeSamples, salvageAfter } from "./trials.ts"
@@ -157,7 +156,7 @@ test("the command exits with 4, and the copy keeps the time and has no older val
     Effect.scoped(Effect.flatMap(openLoader(files.source, undefined), (loader) => loader.raiseTimestamps(ahead)))
   )
   inFile("data.db", flipAt("new note"))(files.source)
-  const program = join(import.meta.dir, "../../src/cli/reefkv.ts")
+  const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const { exitCode, stdout } = Bun.spawnSync([
     process.execPath,
     program,

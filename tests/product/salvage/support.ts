@@ -1,11 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { Shell } from "@reefkv/process"
+import { Shell } from "@reefkv/node"
 import { Effect, Layer } from "effect"
-import type { describeLoss } from "../../../ctl/src/salvage/losses.ts"
-import { usualAddress } from "../../../ctl/src/unusedFlags.ts"
-import { runWith } from "../../../ctl/test/support/runCtl.ts"
+import type { describeLoss } from "../../../packages/ctl/src/salvage/losses.ts"
+import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
+import { runWith } from "../../../packages/ctl/test/support/runCtl.ts"
 
 export const scratch = () => {
   const root = mkdtempSync(join(tmpdir(), "reefkv-salvage-"))

@@ -4,15 +4,15 @@
  */
 import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, flagArgs, type RealProcess, spawnProcess } from "@reefkv/process/testing"
-import type { PdRegion } from "../../../ctl/src/pdFormats.ts"
+import { awaitCondition, flagArgs, type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import type { PdRegion } from "../../../packages/ctl/src/pdFormats.ts"
 import type { Waits } from "./alone.ts"
 import type { PageDamage } from "./damages.ts"
 import { connect, inCheckout } from "./product.ts"
 import { hasOtherRows, judge, type Verdict } from "./verdict.ts"
 import { checkReads, modelOf, rounds, type Workload, writeRound } from "./workload.ts"
 
-const { jsonAt, runAt }: typeof import("../../../ctl/test/support/runCtl.ts") = await import(
+const { jsonAt, runAt }: typeof import("../../../packages/ctl/test/support/runCtl.ts") = await import(
   inCheckout("ctl/test/support/runCtl.ts")
 )
 

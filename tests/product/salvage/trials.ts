@@ -3,14 +3,14 @@ import { deepStrictEqual } from "node:assert"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
-import { packKey } from "@reefkv/format"
-import { directoryBytes } from "@reefkv/process/testing"
+import { packKey } from "@reefkv/database"
+import { directoryBytes } from "@reefkv/node/testing"
 import { fromHex, keyInRange } from "@reefkv/wire"
 import { inCheckout, open } from "./product.ts"
 import { type Report, scratch } from "./support.ts"
 import { type Model, modelOf, orders, read } from "./workload.ts"
 
-const { salvage }: typeof import("./support.ts") = await import(inCheckout("reefkv/test/salvage/support.ts"))
+const { salvage }: typeof import("./support.ts") = await import(inCheckout("tests/product/salvage/support.ts"))
 
 export interface Sample {
   readonly directory: string

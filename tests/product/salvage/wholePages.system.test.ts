@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { collection, open, unchecked } from "../../src/index.ts"
+import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 
 const pageBytes = 4_096

@@ -1,6 +1,6 @@
 /** The writes of the trials' sample, and the reads that compare a database with them. */
 import { isDeepStrictEqual } from "node:util"
-import type { Database } from "../../src/index.ts"
+import type { Database } from "../../../packages/reefkv/src/index.ts"
 import { collection, unchecked } from "./product.ts"
 
 interface Order {

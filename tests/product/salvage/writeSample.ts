@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto"
 import { join } from "node:path"
-import { copyRunningStore } from "../../../engine/src/testing/copyRunningStore.ts"
+import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
 
 const [root = "", engine, count, seed] = process.argv.slice(2)
 const workload = { count: Number(count), seed: Number(seed) }

@@ -1,5 +1,5 @@
 /** The deploys of the sweep: the programs that run, and the schema change that is interrupted. */
-import { collection, type Database, unchecked } from "../../src/index.ts"
+import { collection, type Database, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const today = { collection, unchecked }
 type Library = typeof today

@@ -1,7 +1,7 @@
 /** Every step of each deploy, with several seeds from `REEFKV_SEED` on. */
 import { expect, test } from "bun:test"
-import { inPart } from "../../../../scripts/hunt/part.ts"
-import { seedRange } from "../../../../scripts/testSeed.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
+import { seedRange } from "../../../scripts/testSeed.ts"
 import { deploys } from "./deploys.ts"
 import { sweep } from "./sweep.ts"
 

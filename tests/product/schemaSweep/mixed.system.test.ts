@@ -1,7 +1,7 @@
 /** Every fourth step of the deploys in which a program runs on the previous release. */
 import { beforeAll, describe, expect, test } from "bun:test"
-import { seedOr } from "../../../../scripts/testSeed.ts"
-import { readShape } from "../../../database/src/collections/shapes/storedShape.ts"
+import { readShape } from "../../../packages/database/src/collections/shapes/storedShape.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { hasCommit, previousRelease } from "../releases/checkout.ts"
 import { virtualStore } from "../virtualStore.ts"
 import { mixedDeploys } from "./deploys.ts"

@@ -1,6 +1,6 @@
 /** Every fourth step of each deploy. long.hunt.test.ts takes all steps, with more seeds. */
 import { expect, test } from "bun:test"
-import { seedOr } from "../../../../scripts/testSeed.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { deploys } from "./deploys.ts"
 import { sweep } from "./sweep.ts"
 

@@ -7,7 +7,7 @@
  * - A transaction without a rival commits.
  * - The change finishes when it is repeated.
  */
-import { CollectionError, type Database } from "../../src/index.ts"
+import { CollectionError, type Database } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import type { Deploy, Program } from "./deploys.ts"
 import { previousIn } from "./previous.ts"

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 
-const entry = (name) => JSON.stringify(join(import.meta.dir, "../../src", name))
+const entry = (name) => JSON.stringify(join(import.meta.dir, "../../../packages/reefkv/src", name))
 
 test("after a simulation, a module that an earlier test file has loaded is still the same module", async () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-later-"))

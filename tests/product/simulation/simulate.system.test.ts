@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { collection, queue, unchecked } from "reefkv"
 import { SimulationError, simulate } from "reefkv/testing"
 import { z } from "zod"
-import { faultKinds, planOf } from "../../src/simulation/Plan.ts"
-import { runSeed } from "../../src/simulation/runSeed.ts"
-import { Story } from "../../src/simulation/Story.ts"
+import { faultKinds, planOf } from "../../../packages/reefkv/src/simulation/Plan.ts"
+import { runSeed } from "../../../packages/reefkv/src/simulation/runSeed.ts"
+import { Story } from "../../../packages/reefkv/src/simulation/Story.ts"
 
 setDefaultTimeout(120_000)
 

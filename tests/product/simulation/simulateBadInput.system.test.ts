@@ -3,7 +3,7 @@ import { afterEach, expect, jest, setDefaultTimeout, test } from "bun:test"
 import { setTimeout as sleep } from "node:timers/promises"
 import { connect, type Database, open, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"
-import { seedsOf } from "../../src/simulation/Plan.ts"
+import { seedsOf } from "../../../packages/reefkv/src/simulation/Plan.ts"
 
 setDefaultTimeout(120_000)
 

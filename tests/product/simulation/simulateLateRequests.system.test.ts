@@ -1,6 +1,6 @@
 /** The fault `lateRequests` of `simulate`. */
 import { expect, test } from "bun:test"
-import { simulate } from "../../src/testing.ts"
+import { simulate } from "../../../packages/reefkv/src/testing.ts"
 
 const add = async (db, { state }) => {
   for (let i = 0; i < 10; i++) {

@@ -11,9 +11,9 @@ import { promisify } from "node:util"
 import { createGunzip, gunzipSync, gzip, gzipSync } from "node:zlib"
 import { type Consumer, collection, connect, type Database, open, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"
-import { JobOutcomes } from "../../src/simulation/JobOutcomes.ts"
-import { planOf } from "../../src/simulation/Plan.ts"
-import { runSeed } from "../../src/simulation/runSeed.ts"
+import { JobOutcomes } from "../../../packages/reefkv/src/simulation/JobOutcomes.ts"
+import { planOf } from "../../../packages/reefkv/src/simulation/Plan.ts"
+import { runSeed } from "../../../packages/reefkv/src/simulation/runSeed.ts"
 
 setDefaultTimeout(120_000)
 

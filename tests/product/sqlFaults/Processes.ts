@@ -1,10 +1,10 @@
 /** The other processes of one database: its nodes or the owner of its directory, and a writer. */
 import { cpSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { flagArgs, freeAddresses, type RealProcess, spawnProcess } from "@reefkv/process/testing"
+import { flagArgs, freeAddresses, type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import type { Place } from "./openPlace.ts"
 
-export const ownCheckout = join(import.meta.dir, "../../../..")
+export const ownCheckout = join(import.meta.dir, "../../..")
 
 export class Processes {
   readonly place: Place

@@ -1,7 +1,7 @@
 /** One SQL copy, and its comparison with `list` at the timestamp of each query. */
 import { expect } from "bun:test"
-import type { Database } from "../../src/index.ts"
-import { openSql, type Sql } from "../../src/sql.ts"
+import type { Database } from "../../../packages/reefkv/src/index.ts"
+import { openSql, type Sql } from "../../../packages/reefkv/src/sql.ts"
 import { checking, type newSavings, type savings } from "./accounts.ts"
 import { repeatDuring } from "./repeatDuring.ts"
 

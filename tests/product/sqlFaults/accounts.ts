@@ -1,7 +1,7 @@
 /** The collections of the comparison in two versions of a program, and random writes to them. */
 import { z } from "zod"
-import type { Rng } from "../../../sim-world/src/world/Rng.ts"
-import { collection, type Database } from "../../src/index.ts"
+import { collection, type Database } from "../../../packages/reefkv/src/index.ts"
+import type { Rng } from "../../../packages/sim/src/world/Rng.ts"
 
 export const keyCount = 40
 const account = z.object({ cents: z.int(), note: z.string() })

@@ -1,7 +1,7 @@
 /** See compare.ts. */
 import { test } from "bun:test"
-import { inPart } from "../../../../scripts/hunt/part.ts"
-import { seedOr } from "../../../../scripts/testSeed.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { compareUnderFaults, type Step } from "./compare.ts"
 

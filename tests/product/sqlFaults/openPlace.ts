@@ -1,5 +1,5 @@
-import { scaled } from "../../../process/src/testing/deadlines.ts"
-import { connect, type Database, type DatabaseEvent, open } from "../../src/index.ts"
+import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import { connect, type Database, type DatabaseEvent, open } from "../../../packages/reefkv/src/index.ts"
 
 /** A directory, or the addresses of nodes. */
 export type Place = string | ReadonlyArray<string>

@@ -1,6 +1,6 @@
 /** See compare.ts. On nodes an upgrade waits for leases, so here it runs in a directory. */
 import { test } from "bun:test"
-import { seedOr } from "../../../../scripts/testSeed.ts"
+import { seedOr } from "../../../scripts/testSeed.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { compareUnderFaults } from "./compare.ts"
 

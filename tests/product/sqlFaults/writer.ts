@@ -1,5 +1,5 @@
 /** `writer.ts PLACE SEED` writes until it is killed, most likely in the middle of a commit. */
-import { Rng } from "../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../packages/sim/src/world/Rng.ts"
 import { writeSomething } from "./accounts.ts"
 import { openPlace } from "./openPlace.ts"
 

@@ -2,27 +2,30 @@
 import { testOnTikv } from "./target.ts"
 
 testOnTikv([
-  "../../database/test/collections/writes/create",
-  "../../database/test/collections/writes/changeRow",
-  "../../database/test/collections/rows/manyRows",
-  "../../database/test/collections/lists/lists",
-  "../../database/test/collections/find/find",
-  "../../database/test/collections/reports/sort",
-  "../../database/test/collections/reports/totals",
-  "../../database/test/collections/bulk/load",
-  "../../database/test/counters/counters",
-  "../../database/test/counters/expiringCounters",
-  "../../database/test/collections/rows/ttl",
-  "../../database/test/collections/batches"
+  "../../packages/database/test/collections/writes/create",
+  "../../packages/database/test/collections/writes/changeRow",
+  "../../packages/database/test/collections/rows/manyRows",
+  "../../packages/database/test/collections/lists/lists",
+  "../../packages/database/test/collections/find/find",
+  "../../packages/database/test/collections/reports/sort",
+  "../../packages/database/test/collections/reports/totals",
+  "../../packages/database/test/collections/bulk/load",
+  "../../packages/database/test/counters/counters",
+  "../../packages/database/test/counters/expiringCounters",
+  "../../packages/database/test/collections/rows/ttl",
+  "../../packages/database/test/collections/batches"
 ])
 testOnTikv([
-  "../../database/test/collections/definitions/indexOptions",
-  "../../database/test/collections/schemaChanges/addedIndexes",
-  "../../database/test/collections/schemaChanges/checkIndexes",
-  "../../database/test/collections/queries/searches",
-  "../../database/test/collections/schemaChanges/schemaChanges"
+  "../../packages/database/test/collections/definitions/indexOptions",
+  "../../packages/database/test/collections/schemaChanges/addedIndexes",
+  "../../packages/database/test/collections/schemaChanges/checkIndexes",
+  "../../packages/database/test/collections/queries/searches",
+  "../../packages/database/test/collections/schemaChanges/schemaChanges"
 ])
-testOnTikv(["../../database/test/database/serializable"])
+testOnTikv(["../../packages/database/test/database/serializable"])
 // Its live queries must see a row that lives for half a second.
-testOnTikv(["../../database/test/collections/queries/counts"], { resolveEveryMs: 100 })
-testOnTikv(["../../database/test/collections/references/commits", "../../database/test/collections/references/writes"])
+testOnTikv(["../../packages/database/test/collections/queries/counts"], { resolveEveryMs: 100 })
+testOnTikv([
+  "../../packages/database/test/collections/references/commits",
+  "../../packages/database/test/collections/references/writes"
+])

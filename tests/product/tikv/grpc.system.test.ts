@@ -1,4 +1,4 @@
 /** Collections over gRPC, through a front with TiKV's default API version. */
 import { testOnTikv } from "./target.ts"
 
-testOnTikv(["../../database/test/collections/collections"])
+testOnTikv(["../../packages/database/test/collections/collections"])

@@ -1,8 +1,8 @@
 /** The option `tikvHistoryMs` of a database. packages/client tests the collection itself. */
 import { expect, test } from "bun:test"
-import { goError } from "../../../client/test/tikv/Behaviour.ts"
-import { startTikv } from "../../../client/test/tikv/startTikv.ts"
-import { connect } from "../../src/index.ts"
+import { goError } from "../../../packages/client/test/tikv/Behaviour.ts"
+import { startTikv } from "../../../packages/client/test/tikv/startTikv.ts"
+import { connect } from "../../../packages/reefkv/src/index.ts"
 
 test("a failed collection of old versions is an event", async () => {
   await using tikv = await startTikv()

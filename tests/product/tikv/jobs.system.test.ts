@@ -2,10 +2,10 @@
 import { testOnTikv } from "./target.ts"
 
 testOnTikv([
-  "../../database/test/locks/lock",
-  "../../database/test/queues/queue",
-  "../../database/test/queues/retries",
-  "../../database/test/queues/pausing",
-  "../../database/test/queues/races",
-  "../../database/test/queues/slowLeases"
+  "../../packages/database/test/locks/lock",
+  "../../packages/database/test/queues/queue",
+  "../../packages/database/test/queues/retries",
+  "../../packages/database/test/queues/pausing",
+  "../../packages/database/test/queues/races",
+  "../../packages/database/test/queues/slowLeases"
 ])

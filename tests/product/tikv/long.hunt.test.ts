@@ -1,24 +1,24 @@
 /** The tests through the strict front that take too long for the tier `system`. */
-import { inPart } from "../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../scripts/hunt/part.ts"
 import { testOnTikv } from "./target.ts"
 
 testOnTikv(
   inPart([
-    "../../database/test/collections/shapes/indexDefaults",
-    "../../database/test/collections/definitions/indexPaths",
-    "../../database/test/collections/shapes/shapeRaces",
-    "../../database/test/database/writeOrder",
-    "../../database/test/collections/schemaChanges/deploys",
+    "../../packages/database/test/collections/shapes/indexDefaults",
+    "../../packages/database/test/collections/definitions/indexPaths",
+    "../../packages/database/test/collections/shapes/shapeRaces",
+    "../../packages/database/test/database/writeOrder",
+    "../../packages/database/test/collections/schemaChanges/deploys",
     "hermitage/embedded"
   ])
 )
 testOnTikv(
   inPart([
-    "../../database/test/queues/taking",
-    "../../database/test/queues/failures",
-    "../../database/test/queues/ids",
-    "../../database/test/queues/deadLetters",
-    "../../database/test/queues/schedules",
-    "../../database/test/queues/tools"
+    "../../packages/database/test/queues/taking",
+    "../../packages/database/test/queues/failures",
+    "../../packages/database/test/queues/ids",
+    "../../packages/database/test/queues/deadLetters",
+    "../../packages/database/test/queues/schedules",
+    "../../packages/database/test/queues/tools"
   ])
 )

@@ -3,11 +3,11 @@ import { testOnTikv } from "./target.ts"
 
 testOnTikv(
   [
-    "../../database/test/collections/tables/watch",
-    "../../database/test/collections/tables/watchWaits",
-    "../../database/test/collections/tables/sharedWatches",
-    "../../database/test/live/live",
-    "../../database/test/queues/wakeUps"
+    "../../packages/database/test/collections/tables/watch",
+    "../../packages/database/test/collections/tables/watchWaits",
+    "../../packages/database/test/collections/tables/sharedWatches",
+    "../../packages/database/test/live/live",
+    "../../packages/database/test/queues/wakeUps"
   ],
   { resolveEveryMs: 10 }
 )

@@ -1,5 +1,5 @@
 /** One use of each public method. A name is the method's path, optionally followed by a space and a variant. */
-import { collection, queue, unchecked } from "../../src/index.ts"
+import { collection, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const definitions = new Map()
 /** Each call has its own collection, queue and keys, so that calls can run together without waiting for each other. */

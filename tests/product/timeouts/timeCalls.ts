@@ -1,7 +1,7 @@
 /** Makes all calls on a simulated cluster, each through its own client, and measures them in virtual time. */
-import { connect } from "../../src/index.ts"
-import { planOf } from "../../src/simulation/Plan.ts"
-import { runSeed } from "../../src/simulation/runSeed.ts"
+import { connect } from "../../../packages/reefkv/src/index.ts"
+import { planOf } from "../../../packages/reefkv/src/simulation/Plan.ts"
+import { runSeed } from "../../../packages/reefkv/src/simulation/runSeed.ts"
 import { calls, prepare } from "./calls.ts"
 
 // Fixed seed: the test silences each store in turn, so it does not matter which one leads.

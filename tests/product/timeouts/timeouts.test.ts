@@ -1,7 +1,7 @@
 /** Every public call keeps its timeout, whichever server is silent. */
 import { expect, test } from "bun:test"
-import { clusterLeaseMs } from "@reefkv/database/internal"
-import { open } from "../../src/index.ts"
+import { clusterLeaseMs } from "@reefkv/database"
+import { open } from "../../../packages/reefkv/src/index.ts"
 import { calls, methodsOf, prepare, withoutRequests } from "./calls.ts"
 import { timeCalls } from "./timeCalls.ts"
 

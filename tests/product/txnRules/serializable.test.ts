@@ -1,7 +1,7 @@
 /** Each kind of read is validated, by the store within one region and by the client across regions. */
 import { describe, expect, test } from "bun:test"
 import { Stream } from "effect"
-import type { RecordedReads } from "../../../network-client/src/txn/reads/RecordedReads.ts"
+import type { RecordedReads } from "../../../packages/client/src/txn/reads/RecordedReads.ts"
 import { type Setting, start } from "./setting.ts"
 
 const bytes = (key: string) => new TextEncoder().encode(key)

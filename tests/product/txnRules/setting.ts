@@ -1,5 +1,5 @@
 /** The setting of the commit sweep, with a client whose requests are recorded. */
-import type { BatchedRequest } from "../../../network-client/src/store/BatchLane.ts"
+import type { BatchedRequest } from "../../../packages/client/src/store/BatchLane.ts"
 import { makeWorld, type Servers } from "../commitSweep/World.ts"
 
 export const text = (value: Uint8Array | undefined) => value && new TextDecoder().decode(value)

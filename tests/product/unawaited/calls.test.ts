@@ -2,8 +2,16 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { Readable } from "node:stream"
 import { Effect, Exit, Scope, Stream } from "effect"
-import { startClusterIn } from "../../../ctl/test/support/cluster.ts"
-import { collection, connect, type Database, KvError, open, queue, unchecked } from "../../src/index.ts"
+import { startClusterIn } from "../../../packages/ctl/test/support/cluster.ts"
+import {
+  collection,
+  connect,
+  type Database,
+  KvError,
+  open,
+  queue,
+  unchecked
+} from "../../../packages/reefkv/src/index.ts"
 
 const source = collection("source", { key: [Number], value: unchecked(), index: ["n"] })
 const three = [1, 2, 3]

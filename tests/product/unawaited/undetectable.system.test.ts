@@ -1,7 +1,7 @@
 /** A transaction cannot see these tasks, and commits without them. Their errors must then end the process. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { Effect, Exit, Scope } from "effect"
-import { startClusterIn } from "../../../ctl/test/support/cluster.ts"
+import { startClusterIn } from "../../../packages/ctl/test/support/cluster.ts"
 
 const scope = Scope.makeUnsafe()
 let address: string
@@ -17,7 +17,7 @@ test.each([
   ["fails before the function returns", "void tx.in(rows).insert(0, 0); await put(1)", "exists: "]
 ])("a task that %s raises an unhandled rejection", async (_, body, expected) => {
   const program = `
-    import { collection, connect, unchecked } from ${JSON.stringify(Bun.resolveSync("../../src/index.ts", import.meta.dir))}
+    import { collection, connect, unchecked } from ${JSON.stringify(Bun.resolveSync("../../../packages/reefkv/src/index.ts", import.meta.dir))}
     process.on("unhandledRejection", ({ message, reason }) => {
       console.log(reason + ": " + message)
       process.exit(7)

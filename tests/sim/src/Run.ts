@@ -3,8 +3,8 @@
  * run fails if a condition does not hold in time, or if a checker finds a violation.
  */
 
-import type { Rng, World } from "@reefkv/sim-world/internal"
-import { Cluster, LateRequests } from "@reefkv/sim-world/internal"
+import type { Rng, World } from "@reefkv/sim"
+import { Cluster, LateRequests } from "@reefkv/sim"
 import { whyLeftOver, whyPending } from "./checkers/Leftovers.ts"
 import { leaseChecks } from "./checkers/leases/index.ts"
 import { whyOversized } from "./checkers/oversizedRegions.ts"

@@ -18,7 +18,7 @@
  * command that repeats the run.
  */
 import { parseArgs } from "node:util"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { type Ran, reportOf, runsOfJobs, shareOf, tell } from "./jobs.ts"
 import { huntMutants } from "./mutants/hunt.ts"
 import { mutants } from "./mutants/mutants.ts"
@@ -95,7 +95,7 @@ const main = async (): Promise<number> => {
   // `--engine mirror` excludes the applications, because their disk calls are not recorded.
   const workloads =
     values.engine === "mirror" ? workloadRunners((await import("./disk/runMirrored.ts")).runMirrored) : runners
-  const { Trace } = await import("@reefkv/sim-world/internal")
+  const { Trace } = await import("@reefkv/sim")
   const { isNamed } = await import("./workloads/index.ts")
 
   const [command, ...names] = positionals

@@ -2,8 +2,8 @@
  * Runs one seed of one workload: starts the cluster, runs load and faults, lets the cluster settle, and makes the final
  * checks. The first violation that a checker finds ends the run.
  */
-import type { DiskCall } from "@reefkv/sim-world/internal"
-import { guarded, Trace, World } from "@reefkv/sim-world/internal"
+import type { DiskCall } from "@reefkv/sim"
+import { guarded, Trace, World } from "@reefkv/sim"
 import { Run } from "./Run.ts"
 import type { Workload } from "./Workload.ts"
 import type { RunOptions } from "./workloads/options.ts"

@@ -2,10 +2,10 @@
 
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { Trace } from "@reefkv/sim-world/internal"
+import { Trace } from "@reefkv/sim"
 import { inPart } from "../../../scripts/hunt/part.ts"
 import { seedOr } from "../../../scripts/testSeed.ts"
-import { runSeed } from "../src/index.ts"
+import { runSeed } from "../src/runSeed.ts"
 import { workloads } from "../src/workloads/index.ts"
 import { mix } from "../src/workloads/mix.ts"
 

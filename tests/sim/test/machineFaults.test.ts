@@ -1,7 +1,7 @@
 /** The faults that only the workloads `leases/…` have do what they claim. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
-import { Host, Network, SimDisk, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, Network, SimDisk, Trace, World } from "@reefkv/sim"
 import { Effect } from "effect"
 
 const makeWorld = () => new World({ seed: 1, trace: new Trace(0), preemption: 0, budget: 10_000 })

@@ -1,6 +1,6 @@
 /** The faults of the simulated network really happen. Without faults every run would pass. */
 import { expect, test } from "bun:test"
-import { Host, Network, type NetworkFaults, Rpc, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, Network, type NetworkFaults, Rpc, Trace, World } from "@reefkv/sim"
 import { Effect } from "effect"
 
 const quiet: NetworkFaults = {

@@ -1,6 +1,6 @@
 /** When the checker of the scheduler's plans accepts that a replica counts as down. */
 import { expect, test } from "bun:test"
-import { Host, Silence, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, Silence, Trace, World } from "@reefkv/sim"
 import { metapb, pdpb } from "@reefkv/wire"
 
 const make = (gone: ReadonlyArray<number> = []) => {

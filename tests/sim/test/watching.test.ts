@@ -1,6 +1,7 @@
 /** Programs that watch a run, such as the page of apps/tab, must not change it. */
 import { expect, test } from "bun:test"
-import { runSeed, workloadNamed } from "../src/index.ts"
+import { runSeed } from "../src/runSeed.ts"
+import { workloadNamed } from "../src/workloads/index.ts"
 
 test("a run with an observer has the same hash, and the observer sees transactions", () => {
   const scenario = workloadNamed("scenario/txn/lock-expires-under-its-client")!

@@ -1,7 +1,7 @@
 /** The simulated world: order of events, incarnations of hosts, pauses, the guard, the event budget. */
 
 import { describe, expect, test } from "bun:test"
-import { guarded, Host, Trace, World } from "@reefkv/sim-world/internal"
+import { guarded, Host, Trace, World } from "@reefkv/sim"
 import { Effect } from "effect"
 import { seedRange } from "../../../scripts/testSeed.ts"
 

@@ -13,7 +13,7 @@ import type {
   RegionRow,
   SchedulerRow,
   StoreRow
-} from "@reefkv/server/dashboard"
+} from "@reefkv/server"
 import { problemsOf } from "./problems.ts"
 import { type Random, randomOf } from "./random.ts"
 

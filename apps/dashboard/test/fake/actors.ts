@@ -1,5 +1,5 @@
 /** What goes on in the played cluster: traffic, splits, transfers, transactions. */
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import { between } from "./between.ts"
 import type { Actor, Region, World } from "./World.ts"
 

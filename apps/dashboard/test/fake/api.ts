@@ -1,5 +1,5 @@
 /** The answers to the page's requests, as the scheduler's port gives them. */
-import type { Action, KeyReply, KeyRequest, RegionDetail } from "@reefkv/server/dashboard"
+import type { Action, KeyReply, KeyRequest, RegionDetail } from "@reefkv/server"
 import { elect, split, transact } from "./actors.ts"
 import { addPeer, removePeer } from "./stores.ts"
 import type { Region, World } from "./World.ts"

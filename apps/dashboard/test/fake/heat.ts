@@ -1,5 +1,5 @@
 /** An hour of traffic: a load that climbs through all keys, a range that is always busy, and people who sleep at times. */
-import type { Heat } from "@reefkv/server/dashboard"
+import type { Heat } from "@reefkv/server"
 import { randomOf } from "./random.ts"
 import type { World } from "./World.ts"
 

@@ -1,5 +1,5 @@
 /** What the scheduler would find wrong, most urgent first. */
-import type { Problem } from "@reefkv/server/dashboard"
+import type { Problem } from "@reefkv/server"
 import type { World } from "./World.ts"
 
 const REGIONS_MAX = 100

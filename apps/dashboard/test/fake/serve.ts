@@ -1,5 +1,5 @@
 /** Serves the page with a played cluster behind it, with the paths and headers of the real server. */
-import type { Action, ClusterChange, KeyRequest, LiveMessage } from "@reefkv/server/dashboard"
+import type { Action, ClusterChange, KeyRequest, LiveMessage } from "@reefkv/server"
 import { dashboardFiles } from "../../src/assets.ts"
 import { act, keys, Refused, regionDetail } from "./api.ts"
 import { heat } from "./heat.ts"

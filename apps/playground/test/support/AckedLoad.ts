@@ -5,7 +5,7 @@
 
 import { expect } from "bun:test"
 import { type Kv, KvError } from "@reefkv/client"
-import { scaled } from "../../../../packages/process/src/testing/deadlines.ts"
+import { scaled } from "../../../../packages/node/src/testing/deadlines.ts"
 
 const writers = 8
 /** How long the client retries a put: longer than an election, shorter than a test. */

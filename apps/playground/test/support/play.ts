@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
-import { makeWorkplace, type RealProcess, type Workplace } from "@reefkv/process/testing"
+import { makeWorkplace, type RealProcess, type Workplace } from "@reefkv/node/testing"
 
 export const testTimeoutMs = 120_000
 const keys = 300

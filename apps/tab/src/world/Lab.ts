@@ -2,8 +2,8 @@
  * A simulated cluster that a person plays with. Time moves only in `advance`; whatever is done happens between two calls of it, at a
  * whole millisecond. So the seed, the number of stores and the list of what was done give the same cluster again.
  */
-import { type Cluster, guarded, Cluster as SimCluster, type SimStore, Trace, World } from "@reefkv/sim/parts"
-import { messageOf } from "@reefkv/wire/internal"
+import { type Cluster, guarded, Cluster as SimCluster, type SimStore, Trace, World } from "@reefkv/sim"
+import { messageOf } from "@reefkv/wire"
 import { labOptions, storesMax } from "./labOptions.ts"
 import { Observer } from "./Observer.ts"
 import { People } from "./People.ts"

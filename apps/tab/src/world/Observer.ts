@@ -7,7 +7,7 @@
  */
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent, SchedulerServiceShape } from "@reefkv/scheduler"
-import type { EventRow, LiveMessage } from "@reefkv/server/dashboard"
+import type { EventRow, LiveMessage } from "@reefkv/server"
 import {
   eventRow,
   makeFirstReport,
@@ -16,8 +16,8 @@ import {
   Snapshot,
   schedulerRow,
   storeRow
-} from "@reefkv/server/parts"
-import { type Checker, type Cluster, epochUnixMs, type SimStore } from "@reefkv/sim/parts"
+} from "@reefkv/server"
+import { type Checker, type Cluster, epochUnixMs, type SimStore } from "@reefkv/sim"
 import type { TransactionStep } from "@reefkv/storage"
 import { eraftpb, type raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -2,8 +2,9 @@
  * The clients of the cluster: the person at the console, whose process can die in the middle of a transaction, and other people who
  * write all the time. They use the client of packages/client.
  */
-import type { KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import { type Cluster, type SimStore, TxnProcess } from "@reefkv/sim/parts"
+import type { KvError, Transaction, TxnClientService } from "@reefkv/client"
+import type { Cluster, SimStore } from "@reefkv/sim"
+import { TxnProcess } from "@reefkv/sim-workloads"
 import { commandOf } from "@reefkv/storage"
 import { decode, encode, epochOf, kvrpcpb, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"

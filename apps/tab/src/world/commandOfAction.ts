@@ -1,4 +1,4 @@
-import type { Action } from "@reefkv/server/dashboard"
+import type { Action } from "@reefkv/server"
 
 /** The dashboard's buttons do what the console does, so that links repeat them too. */
 export const commandOfAction = (action: Action): string => {

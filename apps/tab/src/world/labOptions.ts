@@ -3,7 +3,7 @@
  * instead of 96 MiB, and a store counts as gone after seconds instead of half an hour.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { ClusterOptions } from "@reefkv/sim/parts"
+import type { ClusterOptions } from "@reefkv/sim"
 
 /** Stores that can ever be in the cluster. Those above the recipe's number join later. */
 export const storesMax = 6

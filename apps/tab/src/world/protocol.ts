@@ -1,5 +1,5 @@
 /** What the page and its worker tell each other. Times are virtual milliseconds since the cluster was started, unless named otherwise. */
-import type { Action, LiveMessage, RegionDetail } from "@reefkv/server/dashboard"
+import type { Action, LiveMessage, RegionDetail } from "@reefkv/server"
 
 /** One thing that was done to the cluster, as it is typed into the console. */
 export interface Deed {

@@ -1,6 +1,6 @@
 /** What the region panel asks for: what the leader of a region knows, read from its memory without a request. */
-import type { RegionDetail } from "@reefkv/server/dashboard"
-import { regionRow } from "@reefkv/server/parts"
+import type { RegionDetail } from "@reefkv/server"
+import { regionRow } from "@reefkv/server"
 import { decodeStoredLock } from "@reefkv/storage/testing"
 import { boundText, keyText } from "@reefkv/wire"
 import { Effect } from "effect"

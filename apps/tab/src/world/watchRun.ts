@@ -1,6 +1,7 @@
 /** Runs a seed of `bun run sim` and shows it. The observer does not change the run, so the hash is that of the command line. */
-import { clusterWorkloads, type RunResult, runSeed } from "@reefkv/sim/internal"
-import { Trace } from "@reefkv/sim/parts"
+
+import { Trace } from "@reefkv/sim"
+import { clusterWorkloads, type RunResult, runSeed } from "@reefkv/sim-workloads"
 import { Observer } from "./Observer.ts"
 import type { Frame, RanResult, RunName } from "./protocol.ts"
 

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises"
 import { loadavg } from "node:os"
 import { join } from "node:path"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { peersFolder } from "../peers.ts"
 import { runTask, type Setup } from "../runPlan.ts"
 import { choosePorts, startServer } from "../servers.ts"

@@ -3,7 +3,7 @@
  * that has no answer, because etcd drops one that was forwarded to a dead leader. The earlier puts stay open, for a leader that is
  * only slow.
  */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect, Exit, Schedule, Scope } from "effect"
 import { planEtcd } from "../../cluster/etcd.ts"

@@ -1,7 +1,8 @@
 /** The errors of writing and restoring a base, which is the backup of a database at one timestamp. */
-import type { ArchiveError } from "@reefkv/archive/internal"
+
 import type { KvError } from "@reefkv/client"
 import { Effect, Schedule } from "effect"
+import type { ArchiveError } from "../archive/Archive.ts"
 import type { BackupError } from "../common/BackupError.ts"
 
 export type BaseError = ArchiveError | BackupError | KvError

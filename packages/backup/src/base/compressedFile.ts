@@ -1,6 +1,7 @@
 /** A compressed data file is "REEFKV-2", and then the bytes of the plain file in frames. */
-import type { ArchiveError, Chunks } from "@reefkv/archive/internal"
+
 import { Effect } from "effect"
+import type { ArchiveError, Chunks } from "../archive/Archive.ts"
 import { compress, cutText, expandFrame, expandsText } from "../common/frames.ts"
 
 const magic = Buffer.from("REEFKV-2")

@@ -3,11 +3,11 @@
  * the whole file is in the manifest. It is a CRC-32, which is enough to find damage and much faster than SHA-256
  * (docs/internals/decisions/0024). For a compressed file, the size and the checksum refer to the uncompressed bytes.
  */
-import { type Archive, ArchiveError } from "@reefkv/archive/internal"
-import { crc32 } from "@reefkv/checksum"
-import { decodeItems, type Item, ItemsWriter } from "@reefkv/wire"
-import { releaseOwned } from "@reefkv/wire/internal"
+
+import { crc32 } from "@reefkv/base/checksum"
+import { decodeItems, type Item, ItemsWriter, releaseOwned } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
+import { type Archive, ArchiveError } from "../archive/Archive.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { Pages } from "../common/pages.ts"
 import { compressedPieces, plainPieces } from "./compressedFile.ts"

@@ -1,8 +1,8 @@
 /** Reads a range of keys from a backup, merged with the earlier backups that it builds on. */
-import type { ArchiveError } from "@reefkv/archive/internal"
-import { compareBytes, fromHex, type KeyRange } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+
+import { compareBytes, firstNotBelow, fromHex, type KeyRange } from "@reefkv/wire"
 import { Effect, Scope } from "effect"
+import type { ArchiveError } from "../archive/Archive.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import { DataKind } from "../common/Kind.ts"
 import { merged, type Pages } from "../common/pages.ts"

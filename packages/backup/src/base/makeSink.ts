@@ -1,5 +1,6 @@
-import { type Archive, chunksOf, joinChunks } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { chunksOf, joinChunks } from "../archive/chunks.ts"
 import { manifestName } from "./Manifest.ts"
 
 /**

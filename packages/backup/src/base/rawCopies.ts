@@ -3,8 +3,10 @@
  * the raw keys and etcd's keys, in a subfolder of a base. A restore to a later time uses it instead of the base's own
  * files of these kinds.
  */
-import { type Archive, within } from "@reefkv/archive/internal"
+
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { type Base, readBase } from "./readBase.ts"
 

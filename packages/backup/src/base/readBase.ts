@@ -1,6 +1,7 @@
 /** Finds a backup and the earlier backups that it builds on, and checks their files. */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { Effect } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { plural } from "../common/units.ts"
 import type { ShownProgress } from "../endpoint/BackupEndpoint.ts"

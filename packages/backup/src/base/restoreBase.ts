@@ -5,7 +5,7 @@
  *
  * The caller checks the files and the target first, and keeps the journal.
  */
-import { crc32 } from "@reefkv/checksum"
+import { crc32 } from "@reefkv/base/checksum"
 import { keyText } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"

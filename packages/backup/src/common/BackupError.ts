@@ -1,6 +1,7 @@
 /** A backup or a restore has failed. The message is for the user, and names the cause. */
-import type { ArchiveError } from "@reefkv/archive/internal"
+
 import { Schema } from "effect"
+import type { ArchiveError } from "../archive/Archive.ts"
 
 export class BackupError extends Schema.TaggedError<BackupError>()("BackupError", {
   message: Schema.String,

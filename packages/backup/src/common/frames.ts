@@ -7,7 +7,7 @@
  * therefore small, and the code yields to other work between two frames.
  */
 
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 
 /** Loads zlib on first use, because most programs never make a backup. */

@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs"
 import { readFile } from "node:fs/promises"
-import { shownPath } from "@reefkv/wire/internal"
+import { shownPath } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "./BackupError.ts"
 

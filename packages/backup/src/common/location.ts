@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs"
 import { join, resolve, sep } from "node:path"
 import { fileURLToPath } from "node:url"
-import { expandHome } from "@reefkv/disk/internal"
+import { expandHome } from "@reefkv/base"
 import { Result } from "effect"
 import { BackupError } from "./BackupError.ts"
 

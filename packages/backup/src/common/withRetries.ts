@@ -1,7 +1,6 @@
 /** Retries a call of a backup or a restore, so that a store that dies or restarts does not end the command. */
 import type { KvError } from "@reefkv/client"
-import { terminalLine } from "@reefkv/wire"
-import { doubledMs } from "@reefkv/wire/internal"
+import { doubledMs, terminalLine } from "@reefkv/wire"
 import { Console, Effect } from "effect"
 
 export const attemptsMax = 7

@@ -2,8 +2,9 @@
  * Small named records that a database keeps durably in its scheduler. They are separate from the user's keys: no backup
  * contains them, no watch shows them, and a database that has only such records counts as empty.
  */
+
+import type { PdClient } from "@reefkv/client"
 import { KvError } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { answerDeadline } from "./schedulerCalls.ts"

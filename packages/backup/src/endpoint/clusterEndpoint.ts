@@ -1,5 +1,5 @@
 /** A cluster as the endpoint of a backup. This file opens no socket, so that the simulator can run it. */
-import type { PdClient } from "@reefkv/client/internal"
+import type { PdClient } from "@reefkv/client"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"

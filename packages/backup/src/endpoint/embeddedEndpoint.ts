@@ -3,7 +3,7 @@
  * version V2 does.
  */
 import type { Clients } from "@reefkv/client"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import type { EmbeddedStore } from "@reefkv/embedded"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"

@@ -6,10 +6,8 @@
  *   time. A key with a TTL thus survives, but the lock of a program that is gone does not last forever.
  * - Revisions belong to one cluster, and are not restored.
  */
-import { KvError } from "@reefkv/client"
-import { isUnimplemented, type PdClient, pdRecordsPrefix } from "@reefkv/client/internal"
-import { etcdserverpb, type Item, type mvccpb, nextKey, pdpb, services } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { isUnimplemented, KvError, type PdClient, pdRecordsPrefix } from "@reefkv/client"
+import { codeOfText, etcdserverpb, type Item, type mvccpb, nextKey, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Pages } from "../common/pages.ts"
 import { withRetries } from "../common/withRetries.ts"

@@ -1,4 +1,4 @@
-import { historyStartName } from "@reefkv/wire/internal"
+import { historyStartName } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 

@@ -2,7 +2,7 @@
  * Keeps GC from deleting the versions that a backup reads. The backup sets a service safe point of its own, which
  * expires an hour after its last renewal. An interrupted backup can therefore resume within an hour.
  */
-import type { PdClient } from "@reefkv/client/internal"
+import type { PdClient } from "@reefkv/client"
 import { pdpb, services, terminalLine } from "@reefkv/wire"
 import { Console, Effect, Schedule } from "effect"
 import { BackupError } from "../common/BackupError.ts"

@@ -1,6 +1,6 @@
 /** Describes the data of a cluster that its backup does not contain. */
 import type { KvError } from "@reefkv/client"
-import { isUnimplemented, type PdClient } from "@reefkv/client/internal"
+import { isUnimplemented, type PdClient } from "@reefkv/client"
 import { KEYSPACE_ID_DEFAULT, keyspacepb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"

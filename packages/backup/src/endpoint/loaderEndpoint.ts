@@ -2,7 +2,7 @@
  * The target of a restore that bulk-loads the engine of a new directory. No program can use the database yet, and the
  * restore never reads from it.
  */
-import type { Loader } from "@reefkv/embedded/internal/staging"
+import type { Loader } from "@reefkv/embedded/tools"
 import { KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Kind } from "../common/Kind.ts"

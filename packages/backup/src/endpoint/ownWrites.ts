@@ -4,7 +4,7 @@
  * such tracking, because a flush of the backup compares all raw keys.
  */
 import type { TxnClientService } from "@reefkv/client"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import type { EmbeddedStore } from "@reefkv/embedded"
 import { Effect } from "effect"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"
 

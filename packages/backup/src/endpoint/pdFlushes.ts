@@ -4,9 +4,10 @@
  * unique name, and waits until `ctl backup --follow` has removed it. That command removes only the records that it
  * listed before it began a successful flush. Its archive therefore has every commit that preceded the call.
  */
+
+import type { PdClient } from "@reefkv/client"
 import { KvError } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
-import { type BackupReport, omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BackupRecords } from "./BackupRecords.ts"
 import { answerDeadline } from "./schedulerCalls.ts"

@@ -2,16 +2,16 @@
  * Stores the status reports of `ctl backup --follow` as records in TiKV's PD, which has no route `/backups`. The
  * reports are dated by PD's clock.
  */
-import { learnAbility, type PdClient, updatePdRecords } from "@reefkv/client/internal"
-import { physicalMsOf } from "@reefkv/wire"
+import { learnAbility, type PdClient, updatePdRecords } from "@reefkv/client"
 import {
   type BackupReport,
   backupAsOf,
   continueReport,
   parseBackupReport,
+  physicalMsOf,
   replacedBy,
   reportKey
-} from "@reefkv/wire/internal/backupReport"
+} from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import { recordsBy } from "./BackupRecords.ts"
 import { answerDeadline } from "./schedulerCalls.ts"

@@ -4,8 +4,8 @@
  * it.
  */
 import type { KvError } from "@reefkv/client"
-import { isUnimplemented } from "@reefkv/client/internal"
-import { restoreRecordName } from "@reefkv/wire/internal"
+import { isUnimplemented } from "@reefkv/client"
+import { restoreRecordName } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "./BackupEndpoint.ts"

@@ -1,6 +1,6 @@
 /** The timeout and the helpers for a backup's calls to the scheduler. */
 import type { KvError } from "@reefkv/client"
-import { callEtcdUntil, type PdClient } from "@reefkv/client/internal"
+import { callEtcdUntil, type PdClient } from "@reefkv/client"
 import type { Method } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -2,13 +2,7 @@
  * Splits a restore's writes into transactions that can commit in one phase, with a single Raft entry and no locks to
  * write and remove. TiKV commits only small transactions that way, and ReefKV also a whole batch.
  */
-import {
-  onePhaseBytesMax,
-  onePhaseKeysMax,
-  requestBytesMax,
-  smallBytesMax,
-  smallKeysMax
-} from "@reefkv/client/internal"
+import { onePhaseBytesMax, onePhaseKeysMax, requestBytesMax, smallBytesMax, smallKeysMax } from "@reefkv/client"
 import type { Item } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 

@@ -2,9 +2,10 @@
  * Reports damage in the database that a backup reads. Damage in an archive is different, and is reported as a
  * BackupError.
  */
+
+import { mayBeFailedRead } from "@reefkv/base"
 import { KvError } from "@reefkv/client"
-import { mayBeFailedRead } from "@reefkv/disk/internal"
-import { codeOfText, DATA_DAMAGED, doubledMs } from "@reefkv/wire/internal"
+import { codeOfText, DATA_DAMAGED, doubledMs } from "@reefkv/wire"
 
 /**
  * Builds the text of a problem that damage causes. Its prefix gives the code `damaged` to every error that carries the

@@ -1,6 +1,7 @@
 /** The keys that an archive has at one timestamp, as sorted pages. A standby compares its own keys with them. */
-import type { Archive } from "@reefkv/archive/internal"
+
 import { Effect, type Scope } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import type { DataKind } from "../common/Kind.ts"
 import type { Pages } from "../common/pages.ts"
 import type { BaseEntry } from "../log/LogObject.ts"

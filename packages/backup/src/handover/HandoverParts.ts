@@ -1,6 +1,6 @@
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
-import type { Obstacle, WriteGate } from "@reefkv/embedded/internal"
+import type { Obstacle, WriteGate } from "@reefkv/embedded"
 import type { Effect } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { WriterOptions } from "../writer/WriterState.ts"
 import { admitMs } from "./timing.ts"

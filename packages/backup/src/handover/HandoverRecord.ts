@@ -1,5 +1,5 @@
 /** What a database remembers of its handovers, in the record `log/handover`. */
-import { handoverRecordName } from "@reefkv/embedded/internal"
+import { handoverRecordName } from "@reefkv/embedded"
 import { Effect, Option, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"

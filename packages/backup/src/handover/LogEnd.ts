@@ -6,8 +6,9 @@
  * The request lists the single objects, and then the merged objects. Reading only the next object's name would not be
  * enough, because a merge may have deleted that object.
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { Effect, Semaphore } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { findLastNumber } from "../log/readLog.ts"
 
 /** The maximum number of concurrent requests to the archive. Further calls wait, and share the next request. */

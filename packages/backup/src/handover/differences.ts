@@ -1,5 +1,5 @@
 /** Compares the keys of a database with a state of its archive. The database's write gate must be closed. */
-import type { WriteGate } from "@reefkv/embedded/internal"
+import type { WriteGate } from "@reefkv/embedded"
 import type { Item } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BaseError } from "../base/BaseError.ts"

@@ -11,8 +11,8 @@
  * keys with the newest base and writes the differences, as a standby does (Follower.ts).
  */
 
-import type { Archive } from "@reefkv/archive/internal"
 import { Clock, Effect, Fiber, Schedule } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { withFiles } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, hasRawKeys, refuseUnlessEmpty, restoreBase } from "../base/restoreBase.ts"

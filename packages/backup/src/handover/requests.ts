@@ -2,8 +2,10 @@
  * A standby asks whether the holder is alive by creating a small object. All requests of one handover round use the same
  * object name.
  */
-import { type Archive, createOrRecognize } from "@reefkv/archive/internal"
+
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { createOrRecognize } from "../archive/createOrRecognize.ts"
 import type { LogHead } from "../log/LogObject.ts"
 
 /**

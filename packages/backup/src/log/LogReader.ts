@@ -4,9 +4,9 @@
  * being read.
  */
 
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
-import { batchSize, Memory } from "@reefkv/wire/internal/memory"
+import { batchSize, Memory } from "@reefkv/wire"
 import { Effect, Fiber, Result, type Scope, Stream } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { BackupError, isDamage } from "../common/BackupError.ts"
 import { encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "./LogObject.ts"

@@ -4,9 +4,9 @@
  *   base ──── log ──── base ──── log ────┤ gap ├ base ──── log ────▶ `to` of the last object
  */
 
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { BackupError, isDamage } from "../common/BackupError.ts"
 import { dateOf, datesOf, type Interval, isForgotten, timesOf } from "./calendar.ts"
 import type { BaseEntry, LogHead, LogObject } from "./LogObject.ts"

@@ -7,9 +7,10 @@
  * release can therefore read the format number of an object from any other release.
  */
 import { createHash } from "node:crypto"
-import { type Archive, ArchiveError, readWhole } from "@reefkv/archive/internal"
 import { hex } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
+import { type Archive, ArchiveError } from "../archive/Archive.ts"
+import { readWhole } from "../archive/chunks.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { compress, expand } from "../common/frames.ts"
 

@@ -1,6 +1,7 @@
 /** Reads the timeline of an archive whose newest objects may be missing or damaged. */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { Effect, Result } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { type BackupError, isDamage } from "../common/BackupError.ts"
 import { findLastNumber, readLogObject } from "./readLog.ts"

@@ -6,8 +6,8 @@
  * minutes. The archive therefore counts as abandoned only long after its last sign of activity.
  */
 
-import type { Archive } from "@reefkv/archive/internal"
 import { Effect, Stream } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { dateOf } from "./calendar.ts"
 import { basesPrefix, type Timeline } from "./Timeline.ts"

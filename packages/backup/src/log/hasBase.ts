@@ -1,5 +1,5 @@
-import type { Archive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { manifestName } from "../base/Manifest.ts"
 import type { BaseEntry } from "./LogObject.ts"
 import { basePrefix } from "./Timeline.ts"

@@ -1,7 +1,8 @@
 /** Reads the last change of each key from a part of the log, as sorted pages. */
-import type { Archive } from "@reefkv/archive/internal"
+
 import { decodeItems, hex, type Item } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { backedUp, type Span } from "../base/layerPages.ts"
 import { rawTimestampOf, withRawKeysOf } from "../base/rawCopies.ts"
 import type { DataKind } from "../common/Kind.ts"

@@ -7,9 +7,10 @@
  * Its name begins with the number of its last log object, so a single list request finds the merged object that
  * contains a given number.
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { hex } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { checksumBytes, objectError, readSealed, seal } from "./envelope.ts"
 import { decodeContent, encodeContent, type LogObject } from "./LogObject.ts"
 

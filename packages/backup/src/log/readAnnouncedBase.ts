@@ -1,5 +1,6 @@
-import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { readBase } from "../base/readBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BaseEntry } from "./LogObject.ts"

@@ -3,8 +3,9 @@
  * A *single* object is a log object that is stored under its own name, rather than in a merged object
  * (mergedObjects.ts).
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { Effect, Option, Result, Stream } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import { BackupError, isDamage } from "../common/BackupError.ts"
 import { objectError, readSealedIfPresent } from "./envelope.ts"
 import { decodeContent, type LogHead, type LogObject } from "./LogObject.ts"

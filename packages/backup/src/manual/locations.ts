@@ -3,8 +3,10 @@
  * incremental backup to its predecessor.
  */
 import { isAbsolute, posix, relative, resolve } from "node:path"
-import { type Archive, ArchiveError, type ArchiveOptions, openArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import { type Archive, ArchiveError } from "../archive/Archive.ts"
+import { openArchive } from "../archive/openArchive.ts"
+import type { ArchiveOptions } from "../archive/options.ts"
 import { readBase } from "../base/readBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import { basePrefix } from "../common/folders.ts"

@@ -1,6 +1,6 @@
 /** Local files beside a backup: its lock, and the journal of a restore. */
 
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { BackupError } from "../common/BackupError.ts"
 

@@ -13,9 +13,8 @@
  * it too (storage's fencingRestores.ts). Where stores cannot, only the operator can know that A has ended.
  */
 
-import { KvError } from "@reefkv/client"
-import { isUnimplemented, restoreLeaseMs } from "@reefkv/client/internal"
-import { fenceSource, restoreFenceMs } from "@reefkv/wire/internal"
+import { isUnimplemented, KvError, restoreLeaseMs } from "@reefkv/client"
+import { fenceSource, restoreFenceMs } from "@reefkv/wire"
 import { Context, Effect, Option, Random, Schema, Semaphore } from "effect"
 import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"

@@ -2,9 +2,11 @@
  * The part of an archive that one restore reads: a base backup, and the log up to a timestamp. Errors about damage list
  * the times that can still be restored.
  */
-import { type Archive, type ArchiveError, within } from "@reefkv/archive/internal"
+
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { rawCopyPrefix, rawTimestampOf, rawTimestampsOf, readRawCopy } from "../base/rawCopies.ts"
 import { type Base, checkBase, damageError, findDamagedFiles, neededFiles, withFiles } from "../base/readBase.ts"

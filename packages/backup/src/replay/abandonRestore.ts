@@ -7,8 +7,8 @@
  * So the command can run again after a kill at any point. Its deletions are fenced like the writes of a restore.
  */
 import { resolve } from "node:path"
-import { makeToolClient } from "@reefkv/embedded/internal"
-import { discardStage, hasDatabase } from "@reefkv/embedded/internal/staging"
+import { makeToolClient } from "@reefkv/embedded"
+import { discardStage, hasDatabase } from "@reefkv/embedded/tools"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 import { otherDataOf } from "../base/Plan.ts"

@@ -1,8 +1,8 @@
 /** Decides what a restore reads: the moment that the user asks for, or the moment of the restore that it continues. */
 
-import type { Archive } from "@reefkv/archive/internal"
 import { physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Option, Result, Stream } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { manifestName } from "../base/Manifest.ts"
 import { rawTimestampOf } from "../base/rawCopies.ts"

@@ -1,6 +1,6 @@
 /** Runs a restore into a hidden staging database, and publishes it as the new directory only when it is complete. */
-import { makeEmbeddedClient } from "@reefkv/embedded/internal"
-import { openLoader, type Stage } from "@reefkv/embedded/internal/staging"
+import { makeEmbeddedClient } from "@reefkv/embedded"
+import { openLoader, type Stage } from "@reefkv/embedded/tools"
 import { Effect, Result } from "effect"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"

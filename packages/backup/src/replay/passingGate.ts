@@ -1,5 +1,5 @@
 /** While a new cluster is restored, its scheduler serves only the client of the restore (`ClientGate` of the server). */
-import { CallerId, RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
+import { CallerId, RESTORE_CALLER_ID } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /**

@@ -6,7 +6,7 @@
 import { constants, open, readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
 import { promisify } from "node:util"
-import { createEmptyFile, makeDirectory, syncDataLater, syncDirectory } from "@reefkv/disk/internal"
+import { createEmptyFile, makeDirectory, syncDataLater, syncDirectory } from "@reefkv/base"
 import { Effect, Option, Schema, Semaphore } from "effect"
 import type { RestoredPart } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"

@@ -3,8 +3,7 @@
  * its position. After an interruption the objects since that position are applied again, which gives each key the same last value.
  */
 
-import { compareBytes, type Item } from "@reefkv/wire"
-import { batchSize, Memory } from "@reefkv/wire/internal/memory"
+import { batchSize, compareBytes, type Item, Memory } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Batch } from "../common/Batch.ts"
 import type { KindData } from "../endpoint/clusterData.ts"

@@ -1,10 +1,10 @@
 /** Restores a continuous archive into the directory of an embedded database. The database appears whole or not at all. */
 import { resolve } from "node:path"
-import type { Archive } from "@reefkv/archive/internal"
 import type { KvError } from "@reefkv/client"
-import { makeToolClient } from "@reefkv/embedded/internal"
-import { hasDatabase, hasStage, lockForRestore, openStage } from "@reefkv/embedded/internal/staging"
+import { makeToolClient } from "@reefkv/embedded"
+import { hasDatabase, hasStage, lockForRestore, openStage } from "@reefkv/embedded/tools"
 import { Effect, Result } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import type { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"

@@ -1,7 +1,9 @@
 /** Fills a new cluster, or a store in memory, from the archive that it is going to write to. */
-import { type Archive, tellingSilence } from "@reefkv/archive/internal"
+
 import type { KvError } from "@reefkv/client"
 import { Clock, Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { tellingSilence } from "../archive/silence.ts"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"

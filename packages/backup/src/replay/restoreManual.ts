@@ -7,8 +7,8 @@
  */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { makeToolClient } from "@reefkv/embedded/internal"
-import { hasDatabase, openStage } from "@reefkv/embedded/internal/staging"
+import { makeToolClient } from "@reefkv/embedded"
+import { hasDatabase, openStage } from "@reefkv/embedded/tools"
 import { Effect } from "effect"
 import { type Base, checkBase } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, hasRawKeys, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"

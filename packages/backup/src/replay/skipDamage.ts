@@ -2,8 +2,9 @@
  * Lets a restore skip damaged log objects, if the intact objects around them prove that they contained no change after
  * the restore's base.
  */
-import type { Archive } from "@reefkv/archive/internal"
+
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { isDamage } from "../common/BackupError.ts"
 import { type BaseEntry, encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "../log/LogObject.ts"

@@ -3,8 +3,9 @@
  * It changes nothing.
  */
 
-import { type Archive, within } from "@reefkv/archive/internal"
 import { Effect, Result, Stream } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { manifestName } from "../base/Manifest.ts"
 import { readRawCopy } from "../base/rawCopies.ts"

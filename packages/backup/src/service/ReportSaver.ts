@@ -1,4 +1,4 @@
-import { type BackupReport, continueReport, hasNewState } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, continueReport, hasNewState } from "@reefkv/wire"
 import { readReports, writeReport } from "./reportFiles.ts"
 
 /**

@@ -12,9 +12,10 @@
 import { createHash } from "node:crypto"
 import { opendir, stat } from "node:fs/promises"
 import { dirname, join } from "node:path"
-import { type Archive, makeFolderArchive } from "@reefkv/archive/internal"
-import { backupSilentMs, type FolderCheck, type FolderSample } from "@reefkv/wire/internal/backupReport"
+import { backupSilentMs, type FolderCheck, type FolderSample } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { makeFolderArchive } from "../archive/folder/folderArchive.ts"
 import { logName } from "../log/readLog.ts"
 
 /**

@@ -2,8 +2,9 @@
  * Tests in the background whether the archive's server keeps overlapping conditional writes apart
  * (`OverlapCheck.checkExisting`). A slow or failing check thus delays no write of the backup.
  */
-import { type Archive, ArchiveError, type OverlapCheck } from "@reefkv/archive/internal"
+
 import { Clock, Deferred, Effect, Fiber, Latch } from "effect"
+import { type Archive, ArchiveError, type OverlapCheck } from "../archive/Archive.ts"
 
 const pollMs = 100
 

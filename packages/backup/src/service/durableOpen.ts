@@ -1,7 +1,9 @@
 /** The steps that the option `durable` adds to `open`. */
-import { type Archive, checkConditions } from "@reefkv/archive/internal"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+
+import type { EmbeddedStore } from "@reefkv/embedded"
 import { Effect } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { checkConditions } from "../archive/checkConditions.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
 import { hasPrefix } from "../writer/losses.ts"

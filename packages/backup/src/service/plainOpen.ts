@@ -2,9 +2,10 @@
  * The checks of `open` for the option `backup` without `restoreIfEmpty`. Such a database writes without asking its
  * archive, so `open` refuses one whose writes would begin a second history beside the archive's.
  */
-import type { Archive } from "@reefkv/archive/internal"
-import { hasDatabase, hasStage } from "@reefkv/embedded/internal/staging"
+
+import { hasDatabase, hasStage } from "@reefkv/embedded/tools"
 import { Effect, Option, Result } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"

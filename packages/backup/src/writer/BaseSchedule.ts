@@ -8,10 +8,11 @@
  * - once a day. If the log has no changes, only the checksums of the base are computed first, and it is uploaded only
  *   if they differ. They can differ because of etcd's keys, which the log does not cover.
  */
-import { type Archive, within } from "@reefkv/archive/internal"
-import { physicalMsOf } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+
+import { messageOf, physicalMsOf } from "@reefkv/wire"
 import { Cause, Effect, Option, type Scope } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { type Manifest, readManifest, sha256Of } from "../base/Manifest.ts"
 import { makeSink } from "../base/makeSink.ts"
 import { rawCopyPrefix } from "../base/rawCopies.ts"

@@ -9,7 +9,7 @@
  * crash, a loss of history or too many writes, and TiKV never does. Such a part is compared with the archive, unless its checksum is
  * unchanged. In both cases only the differences are uploaded.
  */
-import { crc32 } from "@reefkv/checksum"
+import { crc32 } from "@reefkv/base/checksum"
 import { Effect, Option, Schema } from "effect"
 import type { BaseError } from "../base/BaseError.ts"
 import { type Chunk, type Chunks, decoded, emptyFileCrc, encodePage } from "../base/dataFile.ts"

@@ -8,8 +8,8 @@
  * Between flushes, the commit feed says which regions have had raw writes. A region of which it says nothing is
  * *silent*, and is polled: with API version V2, on TiKV, and on stores of an earlier release.
  */
-import type { CommitFeed } from "@reefkv/client/internal"
-import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
+import type { CommitFeed } from "@reefkv/client"
+import { backupIntervalMs } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import type { Manifest } from "../base/Manifest.ts"
 import { damageProblem, storeDamageIn } from "../endpoint/storeDamage.ts"

@@ -2,9 +2,10 @@
  * Decides which failures end a writer. The writer retries all other failures, because an outage ends and an
  * administrator can repair credentials.
  */
-import type { ArchiveError } from "@reefkv/archive/internal"
+
 import type { KvError } from "@reefkv/client"
 import { Schema } from "effect"
+import type { ArchiveError } from "../archive/Archive.ts"
 import type { BackupError } from "../common/BackupError.ts"
 
 /**

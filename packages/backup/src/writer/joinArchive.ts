@@ -2,8 +2,9 @@
  * Starts a run of a writer: decides whether this database may continue the archive, and from where. marks.ts explains
  * the rule.
  */
-import { checkConditions } from "@reefkv/archive/internal"
+
 import { Clock, Effect, Random, Result } from "effect"
+import { checkConditions } from "../archive/checkConditions.ts"
 import { manifestName } from "../base/Manifest.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"

@@ -2,8 +2,9 @@
  * Detects that objects were deleted from an archive, and finds what the archive can still restore. These are spot
  * checks: only `ctl backup verify` reads all objects.
  */
-import type { Archive } from "@reefkv/archive/internal"
+
 import { Effect, Stream } from "effect"
+import type { Archive } from "../archive/Archive.ts"
 import { manifestName } from "../base/Manifest.ts"
 import { rawCopyPrefix } from "../base/rawCopies.ts"
 import { isDamage } from "../log/findTimeline.ts"

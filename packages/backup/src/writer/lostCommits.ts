@@ -12,10 +12,12 @@
  * put that must still be in the store. It compares commit timestamps rather than values, because a put can repeat an
  * older value. If the log has no change, it compares the base instead.
  */
-import { type Archive, within } from "@reefkv/archive/internal"
+
 import type { KvError } from "@reefkv/client"
 import { type KeyRange, keyText, mapKey, nextKey } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { within } from "../archive/within.ts"
 import { checkRange } from "../base/checkRange.ts"
 import { encoded, writeDataFile } from "../base/dataFile.ts"
 import { rangeOf } from "../base/layerPages.ts"

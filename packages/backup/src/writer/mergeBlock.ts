@@ -14,8 +14,10 @@
  *    *stray*. A stray can only appear after the merged object with its number, so readers and mergers recognize it by
  *    listing the merged objects after their read.
  */
-import { type Archive, type ArchiveError, createOrRecognize } from "@reefkv/archive/internal"
+
 import { Effect, Stream } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
+import { createOrRecognize } from "../archive/createOrRecognize.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { type BackupError, isDamage } from "../common/BackupError.ts"
 import { encodedBytesOf, type LogHead, type LogObject, rawBytesOf } from "../log/LogObject.ts"

@@ -5,9 +5,10 @@
  * 1. A new log object gets a catalog without the old bases.
  * 2. `sweep` deletes what the catalog does not need. That includes the files of bases that were never completed.
  */
-import type { Archive, ArchiveError } from "@reefkv/archive/internal"
+
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
+import type { Archive, ArchiveError } from "../archive/Archive.ts"
 import type { BaseEntry } from "../log/LogObject.ts"
 import { listMerged, mergedName } from "../log/mergedObjects.ts"
 import { fenceName, logName, logPrefix, readLogObject } from "../log/readLog.ts"

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Fiber, Random, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { seedOr } from "../../../scripts/testSeed.ts"
-import { makeMemoryArchive, openArchive } from "../src/internal/index.ts"
+import { seedOr } from "../../../../scripts/testSeed.ts"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
+import { openArchive } from "../../src/archive/openArchive.ts"
 import { archiveContract, run } from "./contract.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-archives-"))

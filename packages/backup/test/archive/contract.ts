@@ -1,7 +1,10 @@
 /** What every archive promises. `open` returns a new, empty archive. */
 import { expect, test } from "bun:test"
 import { Deferred, Effect, Fiber, Stream } from "effect"
-import { type Archive, checkConditions, readWhole, within } from "../src/internal/index.ts"
+import type { Archive } from "../../src/archive/Archive.ts"
+import { checkConditions } from "../../src/archive/checkConditions.ts"
+import { readWhole } from "../../src/archive/chunks.ts"
+import { within } from "../../src/archive/within.ts"
 
 export const run = Effect.runPromise
 export const failureOf = (effect) => run(Effect.flip(effect))

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "bun:test"
 import { Effect, Random } from "effect"
-import { seedRange } from "../../../scripts/testSeed.ts"
-import { withKeys } from "../src/encryption/withKeys.ts"
-import { createOrRecognize, makeMemoryArchive } from "../src/internal/index.ts"
+import { seedRange } from "../../../../scripts/testSeed.ts"
+import { createOrRecognize } from "../../src/archive/createOrRecognize.ts"
+import { withKeys } from "../../src/archive/encryption/withKeys.ts"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
 import { answer, lost, refusal, scriptedS3 } from "./scriptedS3.ts"
 
 const keyed = (archive, key) => withKeys(archive, { reading: [key], writing: key })

@@ -1,7 +1,7 @@
 /** A server on loopback that gives prepared answers, for what Amazon's S3 does and MinIO does not do on demand. */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http"
 import { Clock, Duration, Effect } from "effect"
-import { openArchive } from "../src/internal/index.ts"
+import { openArchive } from "../../src/archive/openArchive.ts"
 
 export const credentials = {
   accessKeyId: "AKIDTEST",

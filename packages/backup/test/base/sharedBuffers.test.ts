@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
 import { checkDataFile, encodePage, writeDataFile } from "../../src/base/dataFile.ts"
 
 const page = () => encodePage([{ key: Uint8Array.of(1), value: new Uint8Array(300_000).fill(7), expiresAt: 0 }])

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { createHash } from "node:crypto"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
 import { checkDataFile, encodePage, writeDataFile } from "../../src/base/dataFile.ts"
 import { compress, expand, frameBytesMax } from "../../src/common/frames.ts"
 import { readSealed } from "../../src/log/envelope.ts"

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
-import { type Archive, makeMemoryArchive } from "@reefkv/archive/internal"
 import { Effect, Exit, Logger } from "effect"
+import type { Archive } from "../../src/archive/Archive.ts"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
 import { encodeLogObject, type LogObject } from "../../src/log/LogObject.ts"
 import { openLogReader } from "../../src/log/LogReader.ts"
 import { mergedName } from "../../src/log/mergedObjects.ts"

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { makeMemoryArchive } from "@reefkv/archive/internal"
 import { Effect } from "effect"
+import { makeMemoryArchive } from "../../src/archive/memory.ts"
 import { BackupError } from "../../src/common/BackupError.ts"
 import type { LogObject } from "../../src/log/LogObject.ts"
 import { skipDamage } from "../../src/replay/skipDamage.ts"

@@ -2,10 +2,11 @@ import { expect, test } from "bun:test"
 import { cpSync, mkdtempSync, renameSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeFolderArchive } from "@reefkv/archive/internal"
-import { parseFolderCheck } from "@reefkv/wire/internal/backupReport"
+import { parseFolderCheck } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
-import { hasSample, logName, makeSharedFolder } from "../../src/internal/index.ts"
+import { makeFolderArchive } from "../../src/archive/folder/folderArchive.ts"
+import { logName } from "../../src/log/readLog.ts"
+import { hasSample, makeSharedFolder } from "../../src/service/SharedFolder.ts"
 
 const write = (path, number, text) => makeFolderArchive(path).create(logName(number), Buffer.from(text))
 

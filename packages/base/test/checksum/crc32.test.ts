@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { crc32 as crc32InBrowsers, crc32In as crc32InByTable } from "../src/browser.ts"
-import { crc32, crc32In } from "../src/index.ts"
+import { crc32 as crc32InBrowsers, crc32In as crc32InByTable } from "../../src/checksum/browser.ts"
+import { crc32, crc32In } from "../../src/checksum/crc32.ts"
 
 // After this many bytes `crc32` uses zlib, which the tests below are about.
 crc32(new Uint8Array(1024 * 1024))

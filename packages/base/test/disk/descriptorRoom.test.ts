@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { EventEmitter } from "node:events"
-import { DescriptorRoom } from "../src/internal/index.ts"
+import { DescriptorRoom } from "../../src/disk/DescriptorRoom.ts"
 
 /** A process with 1,024 descriptors, of which files use the first 50. */
 const crowded = () => {

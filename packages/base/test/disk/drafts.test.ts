@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, mock, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { draftIn, publish } from "../src/drafts.ts"
+import { draftIn, publish } from "../../src/disk/drafts.ts"
 
 let folder: string
 beforeEach(() => {

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { chmodSync, mkdtempSync, rmSync, statSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { inheritOwner } from "../src/internal/index.ts"
+import { inheritOwner } from "../../src/disk/ownership.ts"
 
 const refuse = () => {
   throw Object.assign(new Error("operation not permitted"), { code: "EPERM" })

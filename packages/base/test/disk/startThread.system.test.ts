@@ -6,7 +6,7 @@ import { join } from "node:path"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-thread-"))
 afterAll(() => rmSync(root, { recursive: true }))
-const source = await Bun.file(join(import.meta.dir, "../src/startThread.ts")).text()
+const source = await Bun.file(join(import.meta.dir, "../../src/disk/startThread.ts")).text()
 writeFileSync(join(root, "startThread.mjs"), new Bun.Transpiler({ loader: "ts" }).transformSync(source))
 for (const name of ["preload", ".pnp", "thread"])
   writeFileSync(join(root, `${name}.cjs`), `require("node:fs").writeSync(1, "${name} ")`)

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { threadArguments, withoutPreloads } from "../src/startThread.ts"
+import { threadArguments, withoutPreloads } from "../../src/disk/startThread.ts"
 
 const yarn = '--require "/my app/.pnp.cjs" --experimental-loader file:///my%20app/.pnp.loader.mjs'
 

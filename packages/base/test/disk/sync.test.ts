@@ -13,17 +13,10 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import * as libc from "../src/fcntl.ts"
-import {
-  isSyncError,
-  makeDirectory,
-  syncData,
-  syncDataLater,
-  syncDirectory,
-  syncOutput,
-  writeWholeFile
-} from "../src/index.ts"
-import { watchSyncs } from "../src/testing/index.ts"
+import * as libc from "../../src/disk/fcntl.ts"
+import { makeDirectory, syncOutput, writeWholeFile } from "../../src/disk/names.ts"
+import { isSyncError, syncData, syncDataLater, syncDirectory } from "../../src/disk/sync.ts"
+import { watchSyncs } from "../../src/disk/testing.ts"
 
 const { platform } = process
 let root = ""

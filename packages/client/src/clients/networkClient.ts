@@ -1,8 +1,8 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 
-import { makeTls, makeTokenSource, Security, tokenFlagNeedsTls, tokenOptionNeedsTls } from "@reefkv/grpc"
+import { makeTls, makeTokenSource, Security, tokenFlagNeedsTls, tokenOptionNeedsTls } from "@reefkv/rpc"
 import type { ApiVersion } from "@reefkv/wire"
-import { shown, shownType } from "@reefkv/wire/internal"
+import { shown, shownType } from "@reefkv/wire"
 import { Clock, Effect, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { guardedListener } from "../contract/listeners.ts"

@@ -1,6 +1,6 @@
 /** Warns before a client's certificates expire, because no server's status shows them. */
-import type { Tls } from "@reefkv/grpc"
-import { endWarnings } from "@reefkv/grpc/internal"
+import type { Tls } from "@reefkv/rpc"
+import { endWarnings } from "@reefkv/rpc"
 import { terminalLine } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 

@@ -1,9 +1,8 @@
 /** Re-exports KvError, the error type of the clients, and has helpers that convert a store's refusal into a KvError. */
-import { isOverLimit } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { codeOfText, isOverLimit } from "@reefkv/wire"
 
-export type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal"
-export { invalidArgument, KvError } from "@reefkv/wire/internal/KvError"
+export type { KvErrorCode, KvErrorReason } from "@reefkv/wire"
+export { invalidArgument, KvError } from "@reefkv/wire"
 
 export const nothingWritten = "; nothing was written"
 

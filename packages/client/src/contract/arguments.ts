@@ -2,8 +2,7 @@
  * Checks and converts the arguments of calls. All functions throw KvError `invalid-argument`, before anything is sent.
  */
 
-import { compareBytes, EMPTY, isBytes, prefixEnd, TIMESTAMP_MAX } from "@reefkv/wire"
-import { shown } from "@reefkv/wire/internal"
+import { compareBytes, EMPTY, isBytes, prefixEnd, shown, TIMESTAMP_MAX } from "@reefkv/wire"
 import { type Bytes, checkWellFormed, own, toBytes, toKey, toValue } from "./Bytes.ts"
 import { invalidArgument, type KvError } from "./KvError.ts"
 import type { KeyItem, PairItem, Range } from "./keys.ts"

@@ -2,8 +2,8 @@
  * Classifies gRPC errors by their status text, because grpc-js uses one status code for all failed connections. No
  * other module of the client parses that text.
  */
-import { GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
-import { codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
+import { GrpcCode, type GrpcError, notConnected } from "@reefkv/rpc"
+import { codeOfText, type KvErrorCode } from "@reefkv/wire"
 import { KvError } from "./KvError.ts"
 
 const tlsProblem = `${notConnected}: `

@@ -2,8 +2,7 @@
  * Helpers for a program's listeners, which are callbacks that only receive notifications. No call waits for a listener,
  * so its errors become process warnings.
  */
-import { terminalLine } from "@reefkv/wire"
-import { textOf } from "@reefkv/wire/internal"
+import { terminalLine, textOf } from "@reefkv/wire"
 
 /** Emits a process warning for a listener's error. `what` begins the warning, as in "onDamage has thrown". */
 export const warnOfListener = (what: string, error: unknown): void =>

@@ -1,14 +1,6 @@
 /** The option `memory` of `open`. */
 
-import { shown } from "@reefkv/wire/internal"
-import {
-  containerPlan,
-  type MemoryPlan,
-  memoryBytesMin,
-  planFor,
-  tooLittleText,
-  usualPlan
-} from "@reefkv/wire/internal/memory"
+import { containerPlan, type MemoryPlan, memoryBytesMin, planFor, shown, tooLittleText, usualPlan } from "@reefkv/wire"
 import { Effect } from "effect"
 import { invalidArgument, type KvError } from "./KvError.ts"
 
@@ -20,7 +12,7 @@ export const planOfOption = (memory: unknown, hasFiles: boolean): Effect.Effect<
   memory === undefined || memory === "auto"
     ? Effect.sync(() => (hasFiles ? containerPlan() : usualPlan))
     : Effect.flatMap(
-        Effect.promise(() => import("@reefkv/wire/internal/parseSize")),
+        Effect.promise(() => import("@reefkv/wire/parseSize")),
         ({ parseSize }) => {
           const bytes = ["string", "number"].includes(typeof memory) ? parseSize(String(memory).trim(), "B") : undefined
           if (bytes !== undefined && bytes >= memoryBytesMin) return Effect.succeed(planFor(bytes))

@@ -2,8 +2,7 @@
  * Validates the option `tls`, for untyped programs. Error messages never include a value, because it may be a private
  * key.
  */
-import { isBytes } from "@reefkv/wire"
-import { shownType } from "@reefkv/wire/internal"
+import { isBytes, shownType } from "@reefkv/wire"
 
 /** Returns the error message for a field of `tls` that is empty or not a string. */
 export const wrongPemText = (name: string, value: unknown): string => {

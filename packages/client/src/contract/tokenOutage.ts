@@ -2,7 +2,7 @@
  * Distinguishes a short outage of the program's token function from a lasting failure. A call fails with `denied` in
  * both cases. Watches, live queries and SQL copies wait for the end of a short outage, and report a lasting failure.
  */
-import { TokenError, type TokenSource } from "@reefkv/grpc"
+import { TokenError, type TokenSource } from "@reefkv/rpc"
 import { Clock, Effect } from "effect"
 import { KvError } from "./KvError.ts"
 

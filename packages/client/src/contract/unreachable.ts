@@ -1,8 +1,8 @@
 /** Builds the error messages for an address that the cluster advertises, but that this client cannot reach. */
 
-import { GrpcCode, type GrpcError } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError } from "@reefkv/rpc"
 import type { StoreId } from "@reefkv/wire"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { errnoOf, isConnectionRefused, isNotConnected, isUnknownHost, tlsProblemOf } from "./grpcTexts.ts"
 
 /**

@@ -3,8 +3,8 @@
  * declarations of the published package need no other package. Those declarations and the API reference leave out the
  * members that are tagged as internal.
  */
+import type { Bytes } from "../contract/Bytes.ts"
 import type {
-  Bytes,
   CallOptions,
   Change,
   Entry,
@@ -21,7 +21,7 @@ import type {
   TxnScanOptions,
   WatchOptions,
   WriteOptions
-} from "@reefkv/network-client/internal/types"
+} from "../contract/options.ts"
 import type { SignalOptions } from "./endedBy.ts"
 import type { KvDirectReads } from "./KvDirectReads.ts"
 

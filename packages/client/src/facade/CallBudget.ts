@@ -6,7 +6,7 @@
  * A call beyond the budget still takes effect at once. Only its promise waits for the next tick. The budget is a count
  * and not a time, so that a test does not depend on the machine's load.
  */
-import { callingTransaction } from "@reefkv/network-client/internal"
+import { callingTransaction } from "../txn/attempt/runBody.ts"
 
 /** The budget per tick while other calls are open. It is small, because a commit needs several ticks to complete. */
 export const callsPerLoopTick = 256

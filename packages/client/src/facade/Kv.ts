@@ -1,16 +1,13 @@
 /** Builds the promise-based `Store` on top of the Effect clients. */
 
-import {
-  type Clients,
-  invalidArgument,
-  KeepProcess,
-  KvError,
-  ownTransaction,
-  type RawClientService,
-  type TxnClientService,
-  toText
-} from "@reefkv/network-client/internal"
 import { Clock, Effect, Exit, Scope } from "effect"
+import type { Clients } from "../clients/makeClients.ts"
+import type { TxnClientService } from "../clients/TxnClient.ts"
+import { toText } from "../contract/Bytes.ts"
+import { invalidArgument, KvError } from "../contract/KvError.ts"
+import type { RawClientService } from "../raw/RawClient.ts"
+import { ownTransaction } from "../txn/attempt/runBody.ts"
+import { KeepProcess } from "../txn/requests/secondPhases.ts"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, wrongOptions } from "./checkOptions.ts"
 import { backgroundClock, hold, keepProcess, run } from "./idle.ts"

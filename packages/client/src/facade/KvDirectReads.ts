@@ -1,7 +1,9 @@
 /** `DirectReads` with promises instead of Effects. */
-import type { DirectReads, LookedUp, Lookup } from "@reefkv/network-client/internal"
-import type { PairPage } from "@reefkv/wire/internal"
+
+import type { PairPage } from "@reefkv/wire"
 import type { Effect } from "effect"
+import type { DirectReads } from "../txn/reads/DirectReads.ts"
+import type { LookedUp, Lookup } from "../txn/reads/Lookup.ts"
 
 type Promised<Read extends "count" | "peekKeys"> = (
   ...args: Parameters<DirectReads[Read]>

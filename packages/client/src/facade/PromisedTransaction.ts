@@ -1,6 +1,8 @@
 /** One attempt of a transaction, with promises instead of Effects. */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import type { FoundNow, Isolation, Presumption } from "@reefkv/network-client/internal/types"
+import type { KvError } from "../contract/KvError.ts"
+import type { FoundNow, Isolation } from "../contract/options.ts"
+import type { Presumption } from "../contract/TransactionOperations.ts"
+import type { Transaction } from "../txn/attempt/Transaction.ts"
 import { hold, run } from "./idle.ts"
 import type { FrozenView, StoreTransaction } from "./Store.ts"
 import { getIn, getStringIn, scanIn, snapshotOf } from "./snapshotOf.ts"

@@ -3,7 +3,7 @@
  * surplus arguments, and reports each call to `awaited`. The methods are getters that return bound functions, so that a
  * program can destructure them. Each is created only when it is used, because a small transaction uses only one method.
  */
-import type { Isolation } from "@reefkv/network-client/internal/types"
+import type { Isolation } from "../contract/options.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { KvTransaction } from "./ByteStore.ts"
 import type { StoreTransaction } from "./Store.ts"

@@ -1,8 +1,9 @@
 /** Scans as async iterables. */
 
-import { type KvError, toText } from "@reefkv/network-client/internal"
-import type { Entry } from "@reefkv/network-client/internal/types"
 import { Stream } from "effect"
+import { toText } from "../contract/Bytes.ts"
+import type { KvError } from "../contract/KvError.ts"
+import type { Entry } from "../contract/options.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { Scan } from "./ByteStore.ts"
 import { hold, run } from "./idle.ts"

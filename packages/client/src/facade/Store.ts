@@ -2,14 +2,8 @@
  * The store and the transaction on which ReefKV's own packages are built. A program gets the narrower `ByteStore` and
  * `KvTransaction` instead, from `throughQueue` in orderedWrites.ts.
  */
-import type {
-  Change,
-  Isolation,
-  TransactionOperations,
-  TransactionOptions,
-  TxnScanOptions,
-  WatchOptions
-} from "@reefkv/network-client/internal/types"
+import type { Change, Isolation, TransactionOptions, TxnScanOptions, WatchOptions } from "../contract/options.ts"
+import type { TransactionOperations } from "../contract/TransactionOperations.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { ByteStore, KvSnapshot, KvTransaction, Scan, Watch } from "./ByteStore.ts"
 import type { SignalOptions } from "./endedBy.ts"

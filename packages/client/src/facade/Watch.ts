@@ -1,14 +1,12 @@
 /** Watches as async iterables. */
 
-import {
-  hasOwnSince,
-  ofThisMoment,
-  sinceOf,
-  type TxnClientService,
-  withoutYield
-} from "@reefkv/network-client/internal"
-import type { SnapshotOptions, WatchOptions } from "@reefkv/network-client/internal/types"
 import { Effect, Stream } from "effect"
+import type { TxnClientService } from "../clients/TxnClient.ts"
+import { sinceOf } from "../contract/arguments.ts"
+import type { SnapshotOptions, WatchOptions } from "../contract/options.ts"
+import { ofThisMoment } from "../txn/reads/ReadTimestamp.ts"
+import { withoutYield } from "../txn/requests/Timestamps.ts"
+import { hasOwnSince } from "../watch/makeWatch.ts"
 import { checkSignal, endedBy, type SignalOptions } from "./endedBy.ts"
 import { run } from "./idle.ts"
 import { iterateChanges } from "./iterateChanges.ts"

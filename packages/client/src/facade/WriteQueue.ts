@@ -24,16 +24,12 @@
  *
  * Steps 2, 4, 5 and 6 each use a KeyQueue. Only steps 1 and 2 decide the order of writes.
  */
-import {
-  type Claim,
-  defaultTimeoutMs,
-  isInsideTransaction,
-  KeyQueue,
-  KvError,
-  nothingWritten,
-  type QueuePosition
-} from "@reefkv/network-client/internal"
-import { ChurnMap } from "@reefkv/wire/internal"
+
+import { ChurnMap } from "@reefkv/wire"
+import { defaultTimeoutMs } from "../contract/arguments.ts"
+import { KvError, nothingWritten } from "../contract/KvError.ts"
+import { isInsideTransaction } from "../txn/attempt/runBody.ts"
+import { type Claim, KeyQueue, type QueuePosition } from "../txn/locks/KeyQueue.ts"
 
 /** The most writes that can be pending. Further writes are refused. */
 export const openWritesMax = 1_048_576

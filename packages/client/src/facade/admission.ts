@@ -7,7 +7,7 @@
  * limited too. The limit doubles after each second in which few transactions have ended. That way, transactions that
  * wait for each other all start eventually, and none waits long for admission while the cluster is down.
  */
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError } from "../contract/KvError.ts"
 
 /** The most transactions that can wait for admission. Further transactions are refused. */
 const waitingMax = 1_048_576

@@ -3,9 +3,8 @@
  * dir: "data" })` would keep all data in memory.
  */
 
-import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
-import { terminalLine } from "@reefkv/wire"
-import { looksSecret, shown, textOf } from "@reefkv/wire/internal"
+import { looksSecret, shown, terminalLine, textOf } from "@reefkv/wire"
+import { invalidArgument, type KvError } from "../contract/KvError.ts"
 import { isObject } from "./surplusArguments.ts"
 
 /** Returns the error for invalid options, or undefined if they are valid. The message begins with `where`. */

@@ -3,9 +3,10 @@
  * embedded store starts faster.
  */
 
-import { invalidArgument, type KvError, OnFailure } from "@reefkv/network-client/internal"
-import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
 import { Effect } from "effect"
+import type { NetworkClientOptions } from "../clients/overNetwork.ts"
+import { invalidArgument, type KvError } from "../contract/KvError.ts"
+import { OnFailure } from "../txn/gc/makeCollector.ts"
 import { checkOptions } from "./checkOptions.ts"
 import { type Kv, makeKv, openClients, type StoreClients } from "./Kv.ts"
 import { optionNames } from "./optionNames.ts"
@@ -33,7 +34,7 @@ export const connectStore = async (
   if (![undefined, "V1", "V2"].includes(options.apiVersion)) {
     throw invalidArgument('connect: apiVersion must be "V1" or "V2". Leave it out to ask the cluster')
   }
-  const { makeNetworkClient } = await import("@reefkv/network-client/internal/connect")
+  const { makeNetworkClient } = await import("../clients/overNetwork.ts")
   const opening = makeNetworkClient({ ...options, endpoints }, false)
   const { clients, close } = await openClients(
     onFailure ? Effect.provideService(opening, OnFailure, onFailure) : opening

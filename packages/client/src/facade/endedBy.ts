@@ -1,5 +1,5 @@
 /** Iterations that an AbortSignal ends. */
-import { signalOf } from "@reefkv/network-client/internal"
+import { signalOf } from "../contract/arguments.ts"
 
 export interface SignalOptions {
   /**

@@ -3,8 +3,8 @@
  * program that forgets `close` therefore still exits, and a program that awaits a call gets its result.
  */
 
-import { realTimers } from "@reefkv/network-client/internal"
 import { Clock, Duration, Effect } from "effect"
+import { realTimers } from "../time/realTimers.ts"
 import { localProcess, timerMsMax } from "./localProcess.ts"
 
 /** A clock whose timers do not keep the process alive, for the background work of the store. */

@@ -1,7 +1,9 @@
 /** The async iterator of a watch. It starts no fiber per change, which matters when one put wakes a thousand loops. */
-import type { KvError, NextChanges } from "@reefkv/network-client/internal"
-import type { Change } from "@reefkv/network-client/internal/types"
+
 import { Effect, type Scope, Stream } from "effect"
+import type { KvError } from "../contract/KvError.ts"
+import type { Change } from "../contract/options.ts"
+import type { NextChanges } from "../watch/makeWatch.ts"
 import { hold } from "./idle.ts"
 import { localProcess } from "./localProcess.ts"
 

@@ -1,7 +1,11 @@
 /** The layer for programs that use Effect. It checks its options as `connect` does. */
-import { contextOf, type KvError, type RawClient, type TxnClient } from "@reefkv/network-client/internal"
-import { makeNetworkClient, type NetworkClientOptions } from "@reefkv/network-client/internal/connect"
+
 import { Effect, Layer } from "effect"
+import { contextOf } from "../clients/makeClients.ts"
+import { makeNetworkClient, type NetworkClientOptions } from "../clients/overNetwork.ts"
+import type { TxnClient } from "../clients/TxnClient.ts"
+import type { KvError } from "../contract/KvError.ts"
+import type { RawClient } from "../raw/RawClient.ts"
 import { wrongOptions } from "./checkOptions.ts"
 import { optionNames } from "./optionNames.ts"
 

@@ -2,8 +2,9 @@
  * The event-loop state that all clients of one process share. `simulate` runs several processes in one thread, and
  * gives each process its own state.
  */
-import { realNextTick, realTimers } from "@reefkv/network-client/internal"
+
 import { Context, References, Scheduler } from "effect"
+import { realNextTick, realTimers } from "../time/realTimers.ts"
 import { makePaced, type Paced } from "./admission.ts"
 import { CallBudget } from "./CallBudget.ts"
 

@@ -1,6 +1,6 @@
 /** The names of the options that each kind of call accepts. */
-import type { ClientOptions } from "@reefkv/network-client/internal"
-import type { NetworkClientOptions } from "@reefkv/network-client/internal/connect"
+
+import type { NetworkClientOptions } from "../clients/overNetwork.ts"
 import type {
   CallOptions,
   GarbageOptions,
@@ -12,7 +12,8 @@ import type {
   TxnScanOptions,
   WatchOptions,
   WriteOptions
-} from "@reefkv/network-client/internal/types"
+} from "../contract/options.ts"
+import type { ClientOptions } from "../routing/makeRouting.ts"
 import type { SignalOptions } from "./endedBy.ts"
 
 /** A record with one entry per option. The compiler checks that it has exactly the keys of `Options`. */

@@ -1,16 +1,11 @@
 /** Sends the raw writes, the transactions, the snapshots and the close of a store through a WriteQueue. */
-import {
-  boundsOf,
-  type Claim,
-  keyItems,
-  ofThisMoment,
-  pairItems,
-  realTimers,
-  timeoutOf,
-  toKey,
-  toValue
-} from "@reefkv/network-client/internal"
-import type { Bytes, CallOptions } from "@reefkv/network-client/internal/types"
+import { boundsOf, keyItems, pairItems, timeoutOf } from "../contract/arguments.ts"
+import type { Bytes } from "../contract/Bytes.ts"
+import { toKey, toValue } from "../contract/Bytes.ts"
+import type { CallOptions } from "../contract/options.ts"
+import { realTimers } from "../time/realTimers.ts"
+import type { Claim } from "../txn/locks/KeyQueue.ts"
+import { ofThisMoment } from "../txn/reads/ReadTimestamp.ts"
 import { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"

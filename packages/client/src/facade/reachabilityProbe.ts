@@ -2,7 +2,7 @@
  * A probe with which `close` finds out whether the cluster is still reachable. Waiting for writes that cannot succeed
  * would only delay the end of the process.
  */
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError } from "../contract/KvError.ts"
 import type { ByteStore } from "./ByteStore.ts"
 
 /** The timeout of the probe. It is longer than a failover takes. */

@@ -1,5 +1,5 @@
 /** Refuses JSON for lists that are not read yet, because `Response.json(list)` compiles but would send no rows. */
-import { invalidArgument } from "@reefkv/network-client/internal"
+import { invalidArgument } from "../contract/KvError.ts"
 
 /** Returns the method for such a list. `read` is the expression that reads its rows. */
 export const refusingJson = (read: string) => ({

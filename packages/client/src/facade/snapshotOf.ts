@@ -1,7 +1,11 @@
 /** Snapshots, and the reads that transactions share with them, with promises instead of Effects. */
-import { type DirectReads, type Snapshot, toText } from "@reefkv/network-client/internal"
-import type { Bytes, TxnScanOptions } from "@reefkv/network-client/internal/types"
+
 import { Effect } from "effect"
+import type { Bytes } from "../contract/Bytes.ts"
+import { toText } from "../contract/Bytes.ts"
+import type { TxnScanOptions } from "../contract/options.ts"
+import type { DirectReads } from "../txn/reads/DirectReads.ts"
+import type { Snapshot } from "../txn/reads/Snapshot.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { KvSnapshot, Scan } from "./ByteStore.ts"
 import { checkOptions } from "./checkOptions.ts"

@@ -2,8 +2,9 @@
  * Refuses arguments that a call does not take, because ignoring a filter or a limit would read or change other rows
  * than the program means. The arguments that a method receives as a callback are not refused.
  */
-import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
+
 import { terminalLine } from "@reefkv/wire"
+import { invalidArgument, type KvError } from "../contract/KvError.ts"
 
 /**
  * Returns whether the value can be an options object. A URL, a promise or a Map cannot: it has no own properties, so it

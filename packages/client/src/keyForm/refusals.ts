@@ -1,6 +1,5 @@
 /** The errors for calls that do not fit the cluster's API version. Each names the setting that fixes the problem. */
-import { printable, TRANSACTIONS_ADVICE } from "@reefkv/wire"
-import { tikvVersionIn } from "@reefkv/wire/internal"
+import { printable, TRANSACTIONS_ADVICE, tikvVersionIn } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 import type { ServerKind } from "../contract/Servers.ts"
 

@@ -8,7 +8,7 @@
  * TiKV stores do not report their version, and the client assumes V1 for them. It must not guess V2: a TiKV with V2
  * also serves V1 transactions on TiDB's keys, and a program that relies on that would see different data.
  */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { type ApiVersion, makeKeyCodec } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { KvError } from "../contract/KvError.ts"

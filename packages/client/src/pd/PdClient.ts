@@ -3,12 +3,23 @@
  * PdConnection finds. Failed calls are retried with the `scheduler` backoff until their deadline.
  */
 
-import { GrpcCode, GrpcError, isDenial, type TokenSource } from "@reefkv/grpc"
-import { TokenRetries } from "@reefkv/grpc/internal"
-import { foreignMember, isTransient, type NoLeader, type PdConnection, type PdLeader } from "@reefkv/pd-client"
+import {
+  foreignMember,
+  GrpcCode,
+  GrpcError,
+  isDenial,
+  isTransient,
+  type NoLeader,
+  type PdConnection,
+  type PdLeader,
+  TokenRetries,
+  type TokenSource
+} from "@reefkv/rpc"
+import type { BackupAnswer, BackupRequest } from "@reefkv/wire"
 import {
   type ClusterId,
   composeTimestamp,
+  isUnknownStore,
   type Method,
   type metapb,
   pdpb,
@@ -16,8 +27,6 @@ import {
   type StoreId,
   services
 } from "@reefkv/wire"
-import { isUnknownStore } from "@reefkv/wire/internal"
-import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Effect, FiberSet, Random, Result, Scheduler, type Scope } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"

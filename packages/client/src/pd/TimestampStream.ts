@@ -8,10 +8,8 @@
  * A caller that reaches its deadline fails alone, because the others may have more time.
  */
 
-import { GrpcCode, GrpcError, type RequestStream } from "@reefkv/grpc"
-import { defaultPdTimes, type PdChannel } from "@reefkv/pd-client"
-import { composeTimestamp, pdpb, services } from "@reefkv/wire"
-import { timeoutText } from "@reefkv/wire/internal"
+import { defaultPdTimes, GrpcCode, GrpcError, type PdChannel, type RequestStream } from "@reefkv/rpc"
+import { composeTimestamp, pdpb, services, timeoutText } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"

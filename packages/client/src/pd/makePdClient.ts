@@ -2,8 +2,7 @@
  * Connects the scheduler's client over gRPC. This is separate from PdClient.ts, which uses no sockets so that the
  * simulator can run it in a browser.
  */
-import { makeGrpcChannel, Security } from "@reefkv/grpc"
-import { addressOf, defaultPdTimes, isAddress, makePdConnection } from "@reefkv/pd-client"
+import { addressOf, defaultPdTimes, isAddress, makeGrpcChannel, makePdConnection, Security } from "@reefkv/rpc"
 import { Effect, type Scope } from "effect"
 import { invalidArgument, type KvError } from "../contract/KvError.ts"
 import { type PdClient, pdClientOver } from "./PdClient.ts"

@@ -1,6 +1,7 @@
 /** Classifies a failed search for the scheduler's leader, and builds its error message. */
-import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
-import type { MemberReport, NoLeader } from "@reefkv/pd-client"
+
+import type { MemberReport, NoLeader } from "@reefkv/rpc"
+import { GrpcCode, type GrpcError, isDenial } from "@reefkv/rpc"
 import { isConnectionRefused, isUnresolved, tlsProblemOf } from "../contract/grpcTexts.ts"
 import { unreachableLeader } from "../contract/unreachable.ts"
 

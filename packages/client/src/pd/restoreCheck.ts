@@ -2,8 +2,7 @@
  * Checks whether a restore is unfinished. A restore keeps a record in the scheduler from before its first write until
  * after its last write.
  */
-import { pdpb, services } from "@reefkv/wire"
-import { restoreRecordName } from "@reefkv/wire/internal"
+import { pdpb, restoreRecordName, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { isUnimplemented, type PdClient } from "./PdClient.ts"

@@ -2,7 +2,7 @@
  * The raw commands for one region. Each is a Command, which builds its request when the region is known. Arguments are
  * user keys; the codec converts them to the keys of requests.
  */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError } from "@reefkv/rpc"
 import { compareBytes, EMPTY, type KeyCodec, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { encodeKeys, type KeyItem, type PairItem, type Range, requestBounds } from "../contract/keys.ts"

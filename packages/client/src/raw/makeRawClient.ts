@@ -1,7 +1,6 @@
 /** The methods of the raw client: they check arguments, make commands and read replies. */
 
-import { mapKey, type StoreId } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { codeOfText, mapKey, type StoreId } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { blockCommand, blockOf, ifServed } from "../backup/blocks.ts"
 import {

@@ -1,7 +1,7 @@
 /** Converts responses of stores to results: user keys, and copies of the bytes. */
 
 import type { KeyCodec, kvrpcpb } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { codeOfText } from "@reefkv/wire"
 import { own } from "../contract/Bytes.ts"
 import { KvError, reasonOfText } from "../contract/KvError.ts"
 import type { Entry } from "../contract/options.ts"

@@ -1,6 +1,5 @@
 /** The state that the Dispatcher keeps for one call, which is one execution of a command. */
-import type { GrpcError } from "@reefkv/grpc"
-import type { TokenRetries } from "@reefkv/grpc/internal"
+import type { GrpcError, TokenRetries } from "@reefkv/rpc"
 import type { metapb, StoreId } from "@reefkv/wire"
 import type { Fiber, Tracer } from "effect"
 import type { KvError } from "../contract/KvError.ts"

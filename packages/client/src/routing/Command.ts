@@ -2,7 +2,7 @@
  * A request to one region, before its peer is known: how to find the region, how to build the message, and whether it
  * can be sent twice.
  */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError } from "@reefkv/rpc"
 import type { errorpb, StoreId } from "@reefkv/wire"
 import type { Effect } from "effect"
 import type { KeyItem } from "../contract/keys.ts"

@@ -2,7 +2,7 @@
  * A single timer for all open calls. It is set to the earliest deadline; when it fires, it checks all calls and is set
  * again. A timer per call would cost more than the call.
  */
-import { ChurnSet } from "@reefkv/wire/internal"
+import { ChurnSet } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber } from "effect"
 import { monotonicMs } from "../time/monotonicMs.ts"
 

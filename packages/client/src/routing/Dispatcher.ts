@@ -16,10 +16,8 @@
  * have applied its write.
  */
 
-import { GrpcCode, GrpcError, isDenial, type TokenSource, traceHeaders } from "@reefkv/grpc"
-import { TokenRetries } from "@reefkv/grpc/internal"
-import { isOverLimit, type metapb } from "@reefkv/wire"
-import { codeOfText, hasFeature, type KvErrorCode, timeoutText } from "@reefkv/wire/internal"
+import { GrpcCode, GrpcError, isDenial, TokenRetries, type TokenSource, traceHeaders } from "@reefkv/rpc"
+import { codeOfText, hasFeature, isOverLimit, type KvErrorCode, type metapb, timeoutText } from "@reefkv/wire"
 import { type Clock, Effect, type Fiber, type Random, Result } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { type KvError, type KvErrorReason, nothingWritten, reasonOfText } from "../contract/KvError.ts"

@@ -13,6 +13,7 @@ import {
   epochOf,
   exactRegionId,
   findPeer,
+  firstNotBelow,
   isLearner,
   isRoundedId,
   type KeyCodec,
@@ -23,7 +24,6 @@ import {
   rangesOverlap,
   WireError
 } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
 import type { ContextBase } from "../keyForm/KeyForm.ts"
 
 export interface CachedRegion {

@@ -1,8 +1,7 @@
 /** Builds the error of a failed call, and classifies errors of gRPC for the Dispatcher. */
 
-import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
-import { isOverLimit, printable, type StoreId } from "@reefkv/wire"
-import { timeoutText } from "@reefkv/wire/internal"
+import { GrpcCode, type GrpcError, isDenial } from "@reefkv/rpc"
+import { isOverLimit, printable, type StoreId, timeoutText } from "@reefkv/wire"
 import { isNotConnected, isUnknownHost } from "../contract/grpcTexts.ts"
 import { KvError, type KvErrorCode, type KvErrorReason } from "../contract/KvError.ts"
 import type { TokenOutage } from "../contract/tokenOutage.ts"

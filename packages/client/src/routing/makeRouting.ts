@@ -1,16 +1,15 @@
 /**
  * Builds the routing layer below the clients' methods: the region cache, the dispatcher and the settings. It works with
  * any scheduler and stores, whether they are on the network (networkClient.ts), in this process (packages/embedded) or
- * simulated (packages/sim). Closing its scope fails all open calls, and then closes the connections to the stores.
+ * simulated (tests/sim). Closing its scope fails all open calls, and then closes the connections to the stores.
  *
  * Raw and transactional keys are in different regions, or are encoded differently in the same region. So each kind of
  * key has its own routing, and the two routings share the connections.
  */
 
-import type { TokenSource } from "@reefkv/grpc"
+import type { TokenSource } from "@reefkv/rpc"
 import type { KeyCodec } from "@reefkv/wire"
-import { shown } from "@reefkv/wire/internal"
-import { batchSize, Memory, type MemoryPlan } from "@reefkv/wire/internal/memory"
+import { batchSize, Memory, type MemoryPlan, shown } from "@reefkv/wire"
 import { Clock, Effect, type Fiber, FiberSet, Random, Scheduler, type Scope } from "effect"
 import { defaultTimeoutMs, wrongIsolation } from "../contract/arguments.ts"
 import type { ClientStats } from "../contract/ClientStats.ts"

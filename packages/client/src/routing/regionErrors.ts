@@ -3,7 +3,7 @@
  * so even a compare-and-swap can be sent again.
  */
 import type { errorpb, metapb } from "@reefkv/wire"
-import { codeOfText, isDeadlineExceeded } from "@reefkv/wire/internal"
+import { codeOfText, isDeadlineExceeded } from "@reefkv/wire"
 import { type BackoffSchedule, backoffs } from "../time/backoff.ts"
 
 export type RegionErrorAction =

@@ -2,7 +2,7 @@
  * Lets a scan read several regions concurrently while they have few entries. Read sequentially, each of them would cost
  * a round trip to the scheduler and another to a store. A scan that finds full pages reads one region at a time.
  */
-import type { PairPage } from "@reefkv/wire/internal"
+import type { PairPage } from "@reefkv/wire"
 import { Effect, Fiber, Option } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import type { KvError } from "../contract/KvError.ts"

@@ -4,8 +4,7 @@
  * if they did. A short page without that mark means that its region is finished, because TiKV and ReefKV up to 0.7
  * limit a page only by its number of entries.
  */
-import { EMPTY, type KeyCodec, type kvrpcpb, nextKey, WireError } from "@reefkv/wire"
-import { PairPage } from "@reefkv/wire/internal"
+import { EMPTY, type KeyCodec, type kvrpcpb, nextKey, PairPage, WireError } from "@reefkv/wire"
 import { Effect } from "effect"
 import { nonEmpty } from "../contract/arguments.ts"
 import { KvError } from "../contract/KvError.ts"

@@ -2,8 +2,15 @@
  * Detects the API version and the kind of the stores. The stores themselves are asked, because the scheduler knows
  * these facts only if both it and the stores run recent releases.
  */
-import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel, Security } from "@reefkv/grpc"
-import { TokenRetries } from "@reefkv/grpc/internal"
+import {
+  type GrpcChannel,
+  GrpcCode,
+  type GrpcError,
+  isDenial,
+  makeGrpcChannel,
+  Security,
+  TokenRetries
+} from "@reefkv/rpc"
 import {
   type ApiVersion,
   type ClusterId,
@@ -13,10 +20,10 @@ import {
   pdpb,
   type StoreId,
   services,
+  tikvVersionIn,
   versionInRefusal,
   versionQuestion
 } from "@reefkv/wire"
-import { tikvVersionIn } from "@reefkv/wire/internal"
 import { Effect, Result } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"
 import { KvError } from "../contract/KvError.ts"

@@ -2,7 +2,7 @@
  * Implements `Servers` for a network client, which detects whether the stores are ReefKV's or TiKV's. An embedded store
  * must not import this file, because it loads gRPC.
  */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { Clock, Duration, Effect, Semaphore } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import { reefKv, type ServerKind, type Servers } from "../contract/Servers.ts"

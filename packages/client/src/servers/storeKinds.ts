@@ -1,6 +1,5 @@
 /** Determines from a store's registration at the scheduler whether it runs ReefKV, TiKV or TiFlash. */
-import { metapb, type StoreId } from "@reefkv/wire"
-import { storeKindOf } from "@reefkv/wire/internal"
+import { metapb, type StoreId, storeKindOf } from "@reefkv/wire"
 
 /**
  * `unmarked` means that the registration does not identify the program, so the store must be asked. ReefKV's first

@@ -8,11 +8,8 @@
  * path, so it uses no Effect.
  */
 
-import { type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/grpc"
-import { drainOptions } from "@reefkv/grpc/internal"
-import { requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
-import { asksForOnePhase } from "@reefkv/wire/internal"
-import { lastAcceptedIdIn } from "@reefkv/wire/internal/drainNotice"
+import { drainOptions, type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/rpc"
+import { asksForOnePhase, lastAcceptedIdIn, requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
 import type { Defer } from "../time/Defer.ts"
 import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
 

@@ -1,5 +1,5 @@
 /** Calls to a store outside of BatchCommands: unary requests, and its change feed. */
-import type { GrpcChannel, GrpcError, RequestStream, StreamListener } from "@reefkv/grpc"
+import type { GrpcChannel, GrpcError, RequestStream, StreamListener } from "@reefkv/rpc"
 import { type cdcpb, type kvrpcpb, type Method, services } from "@reefkv/wire"
 import type { Effect } from "effect"
 

@@ -2,9 +2,8 @@
  * The gRPC channels to one store, and the lanes (BatchCommands streams) on them. There are lanes for the store's own
  * requests, and lanes for requests that it forwards to other stores.
  */
-import { type GrpcChannel, GrpcCode, type GrpcError } from "@reefkv/grpc"
-import { kvrpcpb, type StoreId, services } from "@reefkv/wire"
-import { FORWARDED_HOST_HEADER } from "@reefkv/wire/internal"
+import { type GrpcChannel, GrpcCode, type GrpcError } from "@reefkv/rpc"
+import { FORWARDED_HOST_HEADER, kvrpcpb, type StoreId, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { isNotConnected } from "../contract/grpcTexts.ts"
 import type { Defer } from "../time/Defer.ts"

@@ -10,7 +10,7 @@
  * (Detours.ts).
  */
 
-import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
+import { type GrpcChannel, makeGrpcChannel } from "@reefkv/rpc"
 import { type kvrpcpb, metapb, type StoreId } from "@reefkv/wire"
 import { Clock, Effect, Exit, type Fiber, Result, Scope, Semaphore } from "effect"
 import type { ClientStats } from "../contract/ClientStats.ts"

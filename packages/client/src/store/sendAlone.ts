@@ -2,7 +2,7 @@
  * Sends a batchable request as a separate unary call, because a request inside BatchCommands cannot have its own
  * headers.
  */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError } from "@reefkv/rpc"
 import { type kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { BatchedReply, BatchedRequest } from "./BatchLane.ts"

@@ -3,7 +3,7 @@
  * not delay the retry after a leader change. The caller waits, and provides the deadline and the random numbers. The
  * values follow client-go `internal/retry`; they are shorter where a store restarts quickly.
  */
-import { doubledMs } from "@reefkv/wire/internal"
+import { doubledMs } from "@reefkv/wire"
 
 /** Waits `baseMs`, then twice as long each time, up to `capMs`. With `jitter` half of each wait is random. */
 export interface BackoffSchedule {

@@ -3,7 +3,7 @@
  * because a traced call carries W3C's `traceparent` in its metadata. BatchCommands has no metadata for single requests,
  * so a traced request is sent as a separate call.
  */
-import { TraceLimit } from "@reefkv/grpc"
+import { TraceLimit } from "@reefkv/rpc"
 import { type Clock, Context, Exit, Option, type Random, type Tracer } from "effect"
 import type { KvError } from "../contract/KvError.ts"
 

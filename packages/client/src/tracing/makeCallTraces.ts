@@ -16,7 +16,7 @@ export const makeCallTraces = Effect.fnUntraced(function* ({
   if (ratio !== undefined && !(ratio >= 0 && ratio <= 1)) {
     return yield* invalidArgument(`tracing.ratio must be between 0 and 1, got ${ratio}`)
   }
-  const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/grpc/otlp"))
+  const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/rpc/otlp"))
   const tracer = yield* makeOtlpTracer({ url, serviceName: "reefkv-client" })
   return new CallTraces(tracer, ratio, yield* Clock.Clock, yield* Random.Random)
 })

@@ -9,8 +9,7 @@
  *   protection.
  */
 
-import { EMPTY } from "@reefkv/wire"
-import { batchSize, Memory } from "@reefkv/wire/internal/memory"
+import { batchSize, EMPTY, Memory } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { KvError } from "../contract/KvError.ts"
 import type { Range } from "../contract/keys.ts"

@@ -12,7 +12,7 @@
  * date. So a feed moves only when another store has proved that it is the leader, and stays registered until then. A
  * hibernating region is woken only if its store does not answer, or the scheduler names another leader.
  */
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import {
   compareBytes,
   isLearner,

@@ -10,8 +10,7 @@
  * FeedMonitor.ts finds the registrations whose store cannot report an error. SpanHistories.ts tracks whether the stores
  * still have what they sent.
  */
-import { GrpcCode, type GrpcError, isDenial } from "@reefkv/grpc"
-import { TokenRetries } from "@reefkv/grpc/internal"
+import { GrpcCode, type GrpcError, isDenial, TokenRetries } from "@reefkv/rpc"
 import { cdcpb, compareEnds, errorpb, type StoreId } from "@reefkv/wire"
 import { Effect, type Fiber } from "effect"
 import { codeOfStatus } from "../contract/grpcTexts.ts"

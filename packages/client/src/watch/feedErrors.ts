@@ -1,7 +1,7 @@
 /** Builds the errors that end a watch because of a store's response. */
 
 import type { cdcpb } from "@reefkv/wire"
-import { codeOfText, droppedText } from "@reefkv/wire/internal"
+import { codeOfText, droppedText } from "@reefkv/wire"
 import { KvError } from "../contract/KvError.ts"
 import type { Registration } from "./Registration.ts"
 

@@ -4,9 +4,10 @@ import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { open } from "../../../embedded/src/clients/open.ts"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
-import type { KvTransaction } from "../../src/facade/index.ts"
-import { connect, KvError } from "../../src/index.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
+import { KvError } from "../../src/contract/KvError.ts"
+import type { KvTransaction } from "../../src/facade/ByteStore.ts"
+import { connect } from "../../src/facade/connect.ts"
 import { makeRealCluster } from "../RealCluster.ts"
 
 /** The error of a call, thrown or rejected. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import type { GrpcChannel, StreamListener } from "@reefkv/grpc"
+import type { GrpcChannel, StreamListener } from "@reefkv/rpc"
 import { composeTimestamp, pdpb } from "@reefkv/wire"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"

@@ -1,7 +1,7 @@
 /** An address that the cluster advertises and the client cannot reach is named, with the cause and the setting that helps. */
 import { expect, test } from "bun:test"
 import { createServer, type Socket } from "node:net"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { Clock, Effect, Fiber, type Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../../src/clients/networkClient.ts"

@@ -1,9 +1,8 @@
 /** Tests a lane with a fake channel: when requests are sent, and what their waiters receive. */
 
 import { describe, expect, test } from "bun:test"
-import { type GrpcChannel, GrpcCode, GrpcError, type StreamListener } from "@reefkv/grpc"
-import { kvrpcpb, type tikvpb } from "@reefkv/wire"
-import { drainNotice } from "@reefkv/wire/internal/drainNotice"
+import { type GrpcChannel, GrpcCode, GrpcError, type StreamListener } from "@reefkv/rpc"
+import { drainNotice, kvrpcpb, type tikvpb } from "@reefkv/wire"
 import { BatchLane, type BatchWaiter, type Ticket } from "../../src/store/BatchLane.ts"
 import { roundWaitMsMax, roundWritesMax, roundWritesMin, WriteRounds } from "../../src/store/WriteRounds.ts"
 

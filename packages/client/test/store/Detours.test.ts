@@ -1,6 +1,6 @@
 /** When requests for a store go through another one, on virtual time. */
 import { expect, test } from "bun:test"
-import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, notConnected } from "@reefkv/rpc"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
 import { Detours } from "../../src/store/Detours.ts"

@@ -1,5 +1,5 @@
 /** One way in which TiKV and PD differ from ReefKV, as a layer between the client and the cluster. README.md has an example. */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { type Method, services } from "@reefkv/wire"
 
 export type AnyMethod = Method<object, object>

@@ -1,5 +1,5 @@
 /** Passes calls through the layers to the cluster, and keeps what a test asks afterwards. It has no sockets. */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import {
   type Backend,
   type Behaviour,

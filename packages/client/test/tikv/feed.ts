@@ -2,7 +2,7 @@
  * TiKV's change feed. Each registration is a stream of its own to ReefKV's store, which sends rows as TiKV does. That store also ends
  * expired locks, which TiKV does not. Source: tikv `components/cdc/src/{service,endpoint,delegate}.rs`.
  */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError } from "@reefkv/rpc"
 import { cdcpb, decodeMemcomparable, EMPTY, kvrpcpb, WireError } from "@reefkv/wire"
 import type { Behaviour, Listener, OnStream, Requests, Tikv } from "./Behaviour.ts"
 

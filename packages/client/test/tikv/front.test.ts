@@ -1,9 +1,10 @@
 /** The front notices what it must, and answers as TiKV and PD do. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { GrpcCode, makeGrpcChannel } from "@reefkv/grpc"
+import { GrpcCode, makeGrpcChannel } from "@reefkv/rpc"
 import { composeTimestamp, kvrpcpb, pdpb, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { connect, toBytes, toText } from "../../src/index.ts"
+import { toBytes, toText } from "../../src/contract/Bytes.ts"
+import { connect } from "../../src/facade/connect.ts"
 import { type MethodName, methods } from "./Behaviour.ts"
 import { startTikv } from "./startTikv.ts"
 

@@ -1,5 +1,5 @@
 /** Puts the front before the cluster on which the server's tests replay recordings. It has no sockets, and runs on virtual time. */
-import { GrpcError } from "@reefkv/grpc"
+import { GrpcError } from "@reefkv/rpc"
 import { composeTimestamp, decode, encode } from "@reefkv/wire"
 import { Clock, Effect, FiberSet } from "effect"
 import { Port } from "../../../server/test/recorded/Port.ts"

@@ -1,8 +1,8 @@
 /** An embedded store as the cluster behind the front. */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { Effect } from "effect"
 import type { HostedPart } from "../../../embedded/src/host/Host.ts"
-import type { StoreConnection } from "../../../network-client/src/store/StoreLinks.ts"
+import type { StoreConnection } from "../../src/store/StoreLinks.ts"
 import type { Backend } from "./Behaviour.ts"
 
 export const inProcessBackend = Effect.fnUntraced(function* (part: HostedPart, setTimer: Backend["setTimer"]) {

@@ -1,5 +1,5 @@
 /** The connections from the front to a ReefKV cluster. */
-import { type GrpcChannel, GrpcCode, GrpcError, makeGrpcChannel } from "@reefkv/grpc"
+import { type GrpcChannel, GrpcCode, GrpcError, makeGrpcChannel } from "@reefkv/rpc"
 import { composeTimestamp, type metapb, pdpb, tikvpb } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { type Backend, type Call, methods, type ServerId } from "./Behaviour.ts"

@@ -1,5 +1,5 @@
 /** Forbids ReefKV's extensions in requests, and removes them from replies. */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { encode, equalBytes, kvrpcpb, versionQuestion } from "@reefkv/wire"
 import type { AnyMethod, Behaviour, OnCall } from "./Behaviour.ts"
 import { ownMethods } from "./extensions.ts"

@@ -1,6 +1,5 @@
 /** Turns off what ReefKV's stores add to TiKV's transactional commands (docs/tikv-deviations.md). */
-import { errorpb, kvrpcpb } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { errorpb, kvrpcpb, RESOLVER_SOURCE } from "@reefkv/wire"
 import type { Behaviour } from "./Behaviour.ts"
 
 /** For TiKV the source is only a label of metrics. */

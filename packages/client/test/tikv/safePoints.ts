@@ -2,7 +2,7 @@
  * PD's safe points. They move only on request, and ReefKV never learns of them, so it collects nothing.
  * Source: pd `server/gc_service.go` and `pkg/gc/gc_state_manager.go`; of v8.5.7 `pkg/gc/safepoint.go`.
  */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { etcdserverpb, mvccpb, pdpb, physicalMsOf } from "@reefkv/wire"
 import { type Behaviour, goError, type OnCall } from "./Behaviour.ts"
 

@@ -1,7 +1,7 @@
 /** The front replies as TiKV and PD 8.5.7 did in the random sequences, to the kinds of request that our client sends. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { run } from "../../../scheduler/test/support.ts"
 import { type Cluster, startCluster } from "../../../server/test/recorded/cluster.ts"
 import { compare } from "../../../server/test/recorded/compare.ts"

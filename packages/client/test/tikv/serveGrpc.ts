@@ -1,8 +1,8 @@
 /** Serves one gRPC call of a client. It does not use ReefKV's server, which adds trailers of its own and hides unknown methods. */
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { decode, encode, services } from "@reefkv/wire"
-import { probePath } from "../../../grpc/src/Keepalive.ts"
+import { probePath } from "../../../rpc/src/grpc/Keepalive.ts"
 import type { AnyMethod, ServerId } from "./Behaviour.ts"
 import { knownMetadata } from "./extensions.ts"
 import type { Front } from "./Front.ts"

@@ -1,6 +1,6 @@
 /** The client's suites, over gRPC through the front. A test fails if the front has seen a forbidden request. */
 import { afterEach, describe } from "bun:test"
-import { connect } from "../../src/index.ts"
+import { connect } from "../../src/facade/connect.ts"
 import { kvSuite, type Opened } from "../kvSuite.ts"
 import { serializableSuite } from "../serializableSuite.ts"
 import { txnSuite } from "../txnSuite.ts"

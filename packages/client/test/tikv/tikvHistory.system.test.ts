@@ -1,9 +1,9 @@
 /** Old versions on TiKV: who deletes them, who holds them, and what a reader gets when they are gone. */
 import { describe, expect, test } from "bun:test"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
 import { etcdserverpb, kvrpcpb, physicalMsOf } from "@reefkv/wire"
-import { trustedMs } from "../../../network-client/src/txn/history/safePoints.ts"
-import { connect } from "../../src/index.ts"
+import { connect } from "../../src/facade/connect.ts"
+import { trustedMs } from "../../src/txn/history/safePoints.ts"
 import { failureOf, until, withClients } from "./withClients.ts"
 
 const minuteMs = 60_000

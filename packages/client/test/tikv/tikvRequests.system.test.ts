@@ -1,7 +1,7 @@
 /** Reads, locks and API versions where TiKV differs from ReefKV. */
 import { expect, test } from "bun:test"
 import { keyspacepb, kvrpcpb } from "@reefkv/wire"
-import { toText } from "../../src/index.ts"
+import { toText } from "../../src/contract/Bytes.ts"
 import { failureOf, withClients } from "./withClients.ts"
 
 const texts = (values) => values.map((value) => value && toText(value))

@@ -1,8 +1,10 @@
-/** Watches through the strict front. network-client/test/watch/tikvFeed.test.ts has the orders of events that it cannot force. */
+/** Watches through the strict front. client/test/watch/tikvFeed.test.ts has the orders of events that it cannot force. */
 import { expect, test } from "bun:test"
 import { compareBytes, decodeMemcomparable, encodeMemcomparable, keyspacePrefix } from "@reefkv/wire"
 import { Effect } from "effect"
-import { type Change, connect, toBytes, toText } from "../../src/index.ts"
+import { toBytes, toText } from "../../src/contract/Bytes.ts"
+import type { Change } from "../../src/contract/options.ts"
+import { connect } from "../../src/facade/connect.ts"
 import { watchSuite } from "../watchSuite.ts"
 import { startTikv, type TikvOptions } from "./startTikv.ts"
 

@@ -1,7 +1,8 @@
 /** `startTikv` with clients that close before it, and what other programs do to such a cluster. */
 import { composeTimestamp, etcdserverpb, pdpb, services } from "@reefkv/wire"
+import { toBytes } from "../../src/contract/Bytes.ts"
 import { type ConnectOptions, connectStore } from "../../src/facade/connect.ts"
-import { type Kv, toBytes } from "../../src/index.ts"
+import type { Kv } from "../../src/facade/Kv.ts"
 import { startTikv, type TikvOptions } from "./startTikv.ts"
 
 export const failureOf = (call: Promise<unknown>) => call.catch((error) => error)

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { traceHeaders } from "@reefkv/grpc"
+import { traceHeaders } from "@reefkv/rpc"
 import { Clock, Effect, Random, Tracer } from "effect"
 import { TestClock } from "effect/testing"
 import { makeNetworkClient } from "../../src/clients/networkClient.ts"

@@ -1,7 +1,6 @@
 /** Bounds and rare branches of the commit, each with only the parts of a transaction that it reads. */
 import { expect, test } from "bun:test"
-import { composeTimestamp, kvrpcpb, makeKeyCodec } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX } from "@reefkv/wire/internal"
+import { CHECKED_KEYS_MAX, composeTimestamp, kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
 import { WriteBuffer } from "../../src/txn/buffer/WriteBuffer.ts"
 import { obstacleTo } from "../../src/txn/commit/beforePrewrite.ts"

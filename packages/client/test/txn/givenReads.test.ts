@@ -1,7 +1,6 @@
 /** Every read at a timestamp that a program has passed in tells the store so. */
 import { expect, test } from "bun:test"
-import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
-import { GIVEN_SOURCE } from "@reefkv/wire/internal"
+import { GIVEN_SOURCE, kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
 import { givenRead, plainRead, reading } from "../../src/txn/requests/commands.ts"
 import { getAtPeer } from "../../src/txn/requests/getAtPeer.ts"

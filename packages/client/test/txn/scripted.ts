@@ -2,8 +2,7 @@
  * A transactional client on virtual time, whose store answers from a script. Without a script, the store accepts every
  * request. The keys below "m" are in one region, and all others in a second one.
  */
-import { composeTimestamp, EMPTY, kvrpcpb } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { composeTimestamp, EMPTY, kvrpcpb, StoreFeature } from "@reefkv/wire"
 import { Clock, Duration, Effect, Exit, Result, Scheduler, Scope } from "effect"
 import { KvError } from "../../src/contract/KvError.ts"
 import { plainForm } from "../../src/keyForm/KeyForm.ts"

@@ -1,6 +1,6 @@
 /** A feed is registered at store 1, which does not answer. Each test chooses whether store 2 leads the region. */
 import { expect, test } from "bun:test"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { KEYSPACE_ID_NONE, makeKeyCodec, metapb } from "@reefkv/wire"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"

@@ -1,6 +1,6 @@
 /** A Watcher against a store that refuses old tokens, in virtual time. */
 import { expect, test } from "bun:test"
-import { GrpcCode, GrpcError, makeTokenSource } from "@reefkv/grpc"
+import { GrpcCode, GrpcError, makeTokenSource } from "@reefkv/rpc"
 import { cdcpb, EMPTY, KEYSPACE_ID_NONE, makeKeyCodec, metapb } from "@reefkv/wire"
 import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"

@@ -1,7 +1,4 @@
-/**
- * Exports for test routers without Raft: the checks that a store makes before it accepts a request, and the region map
- * that these checks use.
- */
+/** Helpers for tests that run a store. */
 
 export { markGroupId } from "../raftstore/disk/mark.ts"
 export {

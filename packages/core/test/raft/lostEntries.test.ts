@@ -3,7 +3,9 @@
  * report the loss.
  */
 import { expect, test } from "bun:test"
-import { EntryKind, MessageType, makeMessage, RawNode } from "../../src/raft/index.ts"
+import { MessageType, makeMessage } from "../../src/raft/message.ts"
+import { RawNode } from "../../src/raft/rawNode.ts"
+import { EntryKind } from "../../src/raft/types.ts"
 
 const config = {
   electionTicks: 10,

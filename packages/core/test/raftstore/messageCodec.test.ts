@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { decode, encode, eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
 import * as fc from "fast-check"
-import { type Message, MessageType, makeMessage } from "../../src/raft/index.ts"
+import { type Message, MessageType, makeMessage } from "../../src/raft/message.ts"
 import { fromEraft, mayCreatePeer, toEraft, toRaftMessage } from "../../src/raftstore/codec/messageCodec.ts"
 import { bytes } from "./support/values.ts"
 

@@ -1,7 +1,7 @@
 /** When a store counts as much slower than the other voters. */
 import { expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
-import { defaultStoreConfig } from "../../src/index.ts"
+import { defaultStoreConfig } from "../../src/raftstore/contract/StoreConfig.ts"
 import { Pace } from "../../src/raftstore/health/Pace.ts"
 
 const voters = [1, 2, 3].map((storeId) => metapb.Peer.create({ id: storeId, storeId }))

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { metapb, raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { defaultStoreConfig } from "../../src/index.ts"
+import { defaultStoreConfig } from "../../src/raftstore/contract/StoreConfig.ts"
 import { Pace } from "../../src/raftstore/health/Pace.ts"
 import { runTest } from "./support/run.ts"
 import { startThreeStores } from "./support/threeStores.ts"

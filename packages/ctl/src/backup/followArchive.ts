@@ -1,7 +1,6 @@
 /** `restore --follow`: shows the lag at intervals. */
-import type { Archive, Followed } from "@reefkv/backup/internal"
-import { terminalLine } from "@reefkv/wire"
-import { lagText } from "@reefkv/wire/internal/backupReport"
+import type { Archive, Followed } from "@reefkv/backup"
+import { lagText, terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print } from "../root.ts"

@@ -1,5 +1,5 @@
 /** Shows each step of a restore or a verification as a progress bar of its own. */
-import type { RestoreProgress } from "@reefkv/backup/internal"
+import type { RestoreProgress } from "@reefkv/backup"
 import { Effect } from "effect"
 import { Progress } from "../Progress.ts"
 

@@ -1,5 +1,5 @@
 /** Converts a `BackupError` to a `CtlError`, because callers of this package match errors by that tag. */
-import { BackupError } from "@reefkv/backup/internal/data"
+import { BackupError } from "@reefkv/backup"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 

@@ -1,7 +1,7 @@
 /** `backup <folder>`. */
 
-import { bytesText, plural } from "@reefkv/backup/internal/data"
-import { textFlag } from "@reefkv/process/internal"
+import { bytesText, plural } from "@reefkv/backup"
+import { textFlag } from "@reefkv/node"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { accessOf, archiveFlags } from "../archiveFlags.ts"

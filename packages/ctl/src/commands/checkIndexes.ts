@@ -1,6 +1,5 @@
 /** `check-indexes [collection]`: compares the indexes of collections with their rows. */
 import { KvError } from "@reefkv/client"
-import { textOf } from "@reefkv/format"
 import {
   collectionNamed,
   compareIndexes,
@@ -8,8 +7,9 @@ import {
   type IndexReport,
   jsonOf,
   listCollections,
-  sourceLine
-} from "@reefkv/format/internal/browse"
+  sourceLine,
+  textOf
+} from "@reefkv/database"
 import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"

@@ -1,6 +1,6 @@
 /** `check-references [collection]`: lists the rows whose parents are missing. */
-import type { ReferenceReport } from "@reefkv/database/internal/rows"
-import { collectionNamed, findShapes, jsonOf } from "@reefkv/format/internal/browse"
+import type { ReferenceReport } from "@reefkv/database"
+import { collectionNamed, findShapes, jsonOf } from "@reefkv/database"
 import { terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"
@@ -32,7 +32,7 @@ export const checkReferences = Command.make(
       : yield* findShapes(reads)
     const check = async (name: string, signal: AbortSignal): Promise<OrphanReport> => {
       // Import the library lazily, so that other commands start faster.
-      const { findOrphans } = await import("@reefkv/database/internal/rows")
+      const { findOrphans } = await import("@reefkv/database")
       return { collection: name, ...(await findOrphans(rowStore.store.snapshot(), name, signal)) }
     }
     const reports = yield* Effect.forEach(

@@ -3,7 +3,7 @@
  * package `reefkv`, in readable form.
  */
 
-import { holdInScope } from "@reefkv/backup/internal/data"
+import { holdInScope } from "@reefkv/backup"
 import {
   type CollectionInfo,
   countMax,
@@ -17,8 +17,8 @@ import {
   sourceLine,
   timeText,
   valueText
-} from "@reefkv/format/internal/browse"
-import { textFlag } from "@reefkv/process/internal"
+} from "@reefkv/database"
+import { textFlag } from "@reefkv/node"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

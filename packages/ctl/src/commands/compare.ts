@@ -1,9 +1,9 @@
 /** `compare <other>`: checks whether two databases have the same data. */
 
 import { existsSync, realpathSync } from "node:fs"
-import { plural } from "@reefkv/backup/internal/data"
-import { expandHome } from "@reefkv/process"
-import { textFlag } from "@reefkv/process/internal"
+import { plural } from "@reefkv/backup"
+import { expandHome } from "@reefkv/base"
+import { textFlag } from "@reefkv/node"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { withCtlErrors } from "../backup/withCtlErrors.ts"

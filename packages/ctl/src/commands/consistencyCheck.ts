@@ -4,8 +4,8 @@
  * majority of the voters is halted and replaced.
  */
 
-import { plural } from "@reefkv/backup/internal/data"
-import { GrpcCode, makeGrpcChannel } from "@reefkv/grpc"
+import { plural } from "@reefkv/backup"
+import { GrpcCode, makeGrpcChannel } from "@reefkv/rpc"
 import { debugpb, services } from "@reefkv/wire"
 import { Data, Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"

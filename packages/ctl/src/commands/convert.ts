@@ -1,12 +1,11 @@
 /** `convert <source> <target>`: copies a stopped data directory to another engine. */
 
 import { resolve } from "node:path"
-import type { Conversion, Step } from "@reefkv/embedded/internal/convert"
+import { expandHome } from "@reefkv/base"
+import type { Conversion, Step } from "@reefkv/embedded/tools"
 import { runtimeProblem } from "@reefkv/engine"
-import { expandHome } from "@reefkv/process"
-import { engineFlag } from "@reefkv/process/internal"
-import { terminalLine } from "@reefkv/wire"
-import { counted } from "@reefkv/wire/internal"
+import { engineFlag } from "@reefkv/node"
+import { counted, terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
@@ -72,10 +71,7 @@ export const convert = Command.make(
     const problem = runtimeProblem()
     if (problem !== undefined) return yield* new CtlError({ message: problem })
     const [source, target] = [resolve(input.source), resolve(input.target)]
-    const { convertDirectory, undoConversion } = yield* onFile(
-      source,
-      () => import("@reefkv/embedded/internal/convert")
-    )
+    const { convertDirectory, undoConversion } = yield* onFile(source, () => import("@reefkv/embedded/tools"))
     const { onStep } = yield* showingSteps
     if (input.undo) {
       yield* undoConversion({ source, target, onStep }, engine)

@@ -4,9 +4,8 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { mayBeFailedRead } from "@reefkv/disk/internal"
-import { messageOf } from "@reefkv/wire/internal"
-import { backupAsOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import { mayBeFailedRead } from "@reefkv/base"
+import { backupAsOf, findBackupProblem, messageOf } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { CtlError } from "../CtlError.ts"
 
@@ -14,8 +13,8 @@ export const directoryHealth = Effect.fnUntraced(function* (directory: string) {
   if (!existsSync(join(directory, "store"))) {
     return yield* new CtlError({ message: `${directory} is not the directory of an embedded database` })
   }
-  const { readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
-  const { readDamageNotes } = yield* Effect.promise(() => import("@reefkv/embedded/internal"))
+  const { readReports } = yield* Effect.promise(() => import("@reefkv/backup/reports"))
+  const { readDamageNotes } = yield* Effect.promise(() => import("@reefkv/embedded"))
   const nowMs = yield* Clock.currentTimeMillis
   const { backups, notes } = yield* Effect.try({
     try: () => ({

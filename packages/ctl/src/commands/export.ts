@@ -3,7 +3,7 @@
  * it writes the rows of a collection.
  */
 
-import { syncStandardOutput } from "@reefkv/disk"
+import { syncStandardOutput } from "@reefkv/base"
 import { EMPTY, prefixEnd, textIfUtf8 } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command } from "effect/cli"

@@ -6,12 +6,8 @@
 import { createHash } from "node:crypto"
 import { hostname } from "node:os"
 import { resolve } from "node:path"
-import type { Archive, BackupEndpoint } from "@reefkv/backup/internal"
-import { Shell } from "@reefkv/process"
-import { textFlag } from "@reefkv/process/internal"
-import { askLeader, askReports, sendReport } from "@reefkv/process/internal/backup"
-import { terminalLine } from "@reefkv/wire"
-import { messageOf, parseDuration } from "@reefkv/wire/internal"
+import type { Archive, BackupEndpoint } from "@reefkv/backup"
+import { askLeader, askReports, Shell, sendReport, textFlag } from "@reefkv/node"
 import {
   type BackupReport,
   backupAsOf,
@@ -19,8 +15,11 @@ import {
   backupIntervalText,
   defaultKeyspace,
   findBackupProblem,
-  isBackupInterval
-} from "@reefkv/wire/internal/backupReport"
+  isBackupInterval,
+  messageOf,
+  parseDuration,
+  terminalLine
+} from "@reefkv/wire"
 import { Console, Effect, Option, Scope } from "effect"
 import { Flag } from "effect/cli"
 import { type ArchiveFlags, accessOf } from "../archiveFlags.ts"

@@ -3,7 +3,7 @@
  * failed command is reported, and the next line is read. Lines from a pipe stop at the first command that fails.
  */
 import { createInterface, type Interface } from "node:readline"
-import { printFailure } from "@reefkv/process"
+import { printFailure } from "@reefkv/node"
 import { TextReader } from "@reefkv/wire"
 import { Console, Effect, Exit, Option } from "effect"
 import { CliError, Command, type Completions } from "effect/cli"

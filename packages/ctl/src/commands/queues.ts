@@ -1,7 +1,6 @@
 /** `queues` and the subcommands of `queue`: inspect and manage the queues that programs use. */
 
-import { holdInScope, plural } from "@reefkv/backup/internal/data"
-import { shown } from "@reefkv/format"
+import { holdInScope, plural } from "@reefkv/backup"
 import {
   backlogOf,
   backlogOfGroup,
@@ -10,11 +9,12 @@ import {
   messagesIn,
   queueNames,
   type StoredMessage,
+  shown,
   sourceLine,
   statusOfQueue,
   timeText
-} from "@reefkv/format/internal/browse"
-import { changeQueue, textFlag } from "@reefkv/process/internal"
+} from "@reefkv/database"
+import { changeQueue, textFlag } from "@reefkv/node"
 import { terminalLine } from "@reefkv/wire"
 import { Console, Effect, Option, Stream } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

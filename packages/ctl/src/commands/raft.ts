@@ -1,6 +1,6 @@
 /** `raft region` and `raft log`, as in tikv-ctl: the raft state of a region's replicas, and the end of its log. */
 
-import { bytesText } from "@reefkv/backup/internal/data"
+import { bytesText } from "@reefkv/backup"
 import { readLogText } from "@reefkv/core"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

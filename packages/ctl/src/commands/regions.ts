@@ -1,6 +1,6 @@
 /** `regions`, `region <id>`, `region-for-key <key>`, `split <key…>`. */
 
-import { findKind, type KeyForm, plural } from "@reefkv/backup/internal/data"
+import { findKind, type KeyForm, plural } from "@reefkv/backup"
 import type { RawClientService } from "@reefkv/client"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

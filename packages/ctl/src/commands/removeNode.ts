@@ -1,6 +1,6 @@
 /** `remove-node <address>`: removes a node, including its stores and its membership in the scheduler group. */
 
-import { plural } from "@reefkv/backup/internal/data"
+import { plural } from "@reefkv/backup"
 import { Effect, Schedule } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"

@@ -1,7 +1,7 @@
 /** `restore <folder>`: restores a manual backup or the archive of a continuous backup. */
 
-import { plural } from "@reefkv/backup/internal/data"
-import { textFlag } from "@reefkv/process/internal"
+import { plural } from "@reefkv/backup"
+import { textFlag } from "@reefkv/node"
 import { terminalLine } from "@reefkv/wire"
 import { Clock, Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

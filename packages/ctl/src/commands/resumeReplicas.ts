@@ -2,9 +2,9 @@
  * `unsafe resume-replicas`: resumes replicas that release 0.6 or older halted because they differed from their leader.
  */
 
-import { plural } from "@reefkv/backup/internal/data"
-import { resumeHalted } from "@reefkv/core/internal"
-import { textFlag } from "@reefkv/process/internal"
+import { plural } from "@reefkv/backup"
+import { resumeHalted } from "@reefkv/core"
+import { textFlag } from "@reefkv/node"
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { withStopped } from "../raft/stopped.ts"

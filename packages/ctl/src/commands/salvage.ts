@@ -1,7 +1,7 @@
 /** `salvage <directory>`: copies the readable data of the damaged database at `--data` into a new directory. */
-import { runtimeProblem } from "@reefkv/engine"
-import { withoutSalvageAdvice } from "@reefkv/engine/internal"
-import { expandHome } from "@reefkv/process"
+
+import { expandHome } from "@reefkv/base"
+import { runtimeProblem, withoutSalvageAdvice } from "@reefkv/engine"
 import { apiVersions } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"

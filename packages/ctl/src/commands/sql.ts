@@ -2,8 +2,8 @@
  * Defines the flags of `sql`. The implementation is imported lazily, so that other commands start without loading it.
  */
 
-import { expandHome } from "@reefkv/process"
-import { textFlag } from "@reefkv/process/internal"
+import { expandHome } from "@reefkv/base"
+import { textFlag } from "@reefkv/node"
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { failureOf } from "../rowFiles/common.ts"

@@ -1,7 +1,7 @@
 /** `stores`, `store <id>`, `remove-store <id>`, `keep-store <id>`, `label <id> <key=value…>`. */
 
-import { plural } from "@reefkv/backup/internal/data"
-import { counted } from "@reefkv/wire/internal"
+import { plural } from "@reefkv/backup"
+import { counted } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { CtlError } from "../CtlError.ts"

@@ -2,11 +2,9 @@
  * `token`: creates a token that grants access to keys. It contacts the cluster only to look up the id of a keyspace.
  */
 
-import { readPem } from "@reefkv/grpc"
-import { signToken } from "@reefkv/grpc/tokens"
-import { textFlag } from "@reefkv/process/internal"
-import { parseKeyRangeText, rangeTextWarning, terminalLine } from "@reefkv/wire"
-import { messageOf, parseDuration } from "@reefkv/wire/internal"
+import { textFlag } from "@reefkv/node"
+import { readPem, signToken } from "@reefkv/rpc"
+import { messageOf, parseDuration, parseKeyRangeText, rangeTextWarning, terminalLine } from "@reefkv/wire"
 import { Clock, Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"

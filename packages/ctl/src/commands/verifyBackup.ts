@@ -1,6 +1,6 @@
 /** `backup verify <folder>`. It needs no cluster and no database. */
-import type { Access } from "@reefkv/backup/internal"
-import { plural } from "@reefkv/backup/internal/data"
+import type { Access } from "@reefkv/backup"
+import { plural } from "@reefkv/backup"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { progressOf } from "../backup/copying.ts"

@@ -3,7 +3,7 @@
  * from the files of a stopped store.
  */
 
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { describeStoredKey } from "@reefkv/storage"
 import { KEYSPACE_ID_NONE, kvrpcpb, makeKeyCodec, metapb, physicalMsOf, regionContains, services } from "@reefkv/wire"
 import { Effect, Option } from "effect"

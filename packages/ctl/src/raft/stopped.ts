@@ -2,8 +2,7 @@
 
 import { readStoredStore, type StoredStore } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
-import { layerStoppedStore } from "@reefkv/process"
-import { textFlag } from "@reefkv/process/internal"
+import { layerStoppedStore, textFlag } from "@reefkv/node"
 import { Effect, Predicate } from "effect"
 import { Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"

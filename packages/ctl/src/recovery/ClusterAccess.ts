@@ -1,5 +1,5 @@
 /** Everything that a recovery needs of the outside world. overNetwork.ts and the simulator implement it. */
-import type { UnaryMethod } from "@reefkv/network-client/internal"
+import type { UnaryMethod } from "@reefkv/client"
 import type { Effect } from "effect"
 import type { CtlError } from "../CtlError.ts"
 import type { PdRegion, PdStore } from "../pdFormats.ts"

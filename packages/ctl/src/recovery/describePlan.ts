@@ -1,6 +1,6 @@
 /** Describes a recovery plan for the user, with warnings about what may be lost. */
 
-import { plural } from "@reefkv/backup/internal/data"
+import { plural } from "@reefkv/backup"
 import { showEnd, showStart } from "../keys.ts"
 import { table } from "../table.ts"
 import { unrecordedText } from "./confirmation.ts"

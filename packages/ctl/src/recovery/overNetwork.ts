@@ -1,5 +1,5 @@
 /** Reaches a real cluster of ReefKV: the scheduler's HTTP API, and the status ports and gRPC ports of the stores. */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { Effect, Option, Schema, Scope, Semaphore } from "effect"
 import { CtlError } from "../CtlError.ts"
 import { Replica } from "../raft/Replica.ts"

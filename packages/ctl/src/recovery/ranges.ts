@@ -1,5 +1,5 @@
 /** Key ranges with bounds in hex, as PD and the stores print them. An empty end is +∞. */
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow } from "@reefkv/wire"
 
 export interface HexRange {
   readonly start: string

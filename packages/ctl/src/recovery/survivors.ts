@@ -1,5 +1,5 @@
 /** Judges the surviving replicas of one region: whether they can elect a leader, and which of them is best. */
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import { confStateOf, isQuorum } from "@reefkv/core"
 import { metapb } from "@reefkv/wire"
 import type { Replica } from "../raft/Replica.ts"
 

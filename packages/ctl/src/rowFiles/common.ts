@@ -2,9 +2,8 @@
 
 import { extname } from "node:path"
 import { KvError } from "@reefkv/client"
-import { textFlag } from "@reefkv/process/internal"
-import { terminalLine } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import { textFlag } from "@reefkv/node"
+import { messageOf, terminalLine } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { CtlError } from "../CtlError.ts"

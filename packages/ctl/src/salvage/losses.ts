@@ -1,6 +1,7 @@
 /** Names the losses of a salvage by collection and key. */
-import type { Loss } from "@reefkv/embedded/internal/salvage"
-import { describeStored } from "@reefkv/format/internal"
+
+import { describeStored } from "@reefkv/database"
+import type { Loss } from "@reefkv/embedded/tools"
 import { compareBytes, EMPTY, equalBytes, hex, type KeyMode, keyText, nextKey, splitKeyspace } from "@reefkv/wire"
 
 /** A loss whose `start` and `end` are user keys, without the keyspace prefix. An empty `end` means no upper bound. */

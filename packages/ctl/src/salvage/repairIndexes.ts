@@ -2,8 +2,7 @@
  * Makes the indexes of a salvaged database agree with its rows. Only rows and index entries within a lost range can
  * disagree.
  */
-import { type Range, shapeKey } from "@reefkv/format/internal"
-import { compareIndexes, findNames, findShapes, Suspects, sourceLine } from "@reefkv/format/internal/browse"
+import { compareIndexes, findNames, findShapes, type Range, Suspects, shapeKey, sourceLine } from "@reefkv/database"
 import { Effect } from "effect"
 import { onFile } from "../CtlError.ts"
 import { openDirectory } from "../directory.ts"

@@ -3,10 +3,10 @@
  * and a salvage can lose either shape or bring back an older version. The child's shape has the whole reference, so the
  * parent's list of children is rebuilt from it. References that cannot be rebuilt are reported.
  */
-import type { Store } from "@reefkv/client/facade"
-import { findOrphans, type ShapeChange, type StoredShape, updateShape } from "@reefkv/database/internal/rows"
-import type { Relations } from "@reefkv/format/internal/browse"
-import { messageOf } from "@reefkv/wire/internal"
+import type { Store } from "@reefkv/client"
+import type { Relations } from "@reefkv/database"
+import { findOrphans, type ShapeChange, type StoredShape, updateShape } from "@reefkv/database"
+import { messageOf } from "@reefkv/wire"
 import { orphanText } from "../orphanText.ts"
 
 const lostLine = (child: string, parent: string): string =>

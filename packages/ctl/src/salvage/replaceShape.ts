@@ -2,7 +2,7 @@
  * Writes a replacement shape without indexes for a collection whose shape is lost. The program then adds its indexes
  * again. Without any shape, the program would assume that the collection is empty and that its indexes are complete.
  */
-import type { Store } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client"
 import {
   allIndexesOf,
   decodeRow,
@@ -15,9 +15,9 @@ import {
   shapeKey,
   tupleLength,
   tuplesWith,
+  unlessForeign,
   unpackKey
-} from "@reefkv/format/internal"
-import { unlessForeign } from "@reefkv/format/internal/browse"
+} from "@reefkv/database"
 import { isBytes, startsWith } from "@reefkv/wire"
 
 type Transact = Store["transaction"]

@@ -1,6 +1,6 @@
 /** The steps of `salvage`: copy, repair the indexes, report, publish. */
 import { resolve } from "node:path"
-import { salvageToStage } from "@reefkv/embedded/internal/salvage"
+import { salvageToStage } from "@reefkv/embedded/tools"
 import { type ApiVersion, KEYSPACE_ID_DEFAULT, terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"

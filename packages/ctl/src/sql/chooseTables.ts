@@ -1,7 +1,7 @@
 /** Decides which collections to copy. A client with rights to only some collections cannot list them, but can name them. */
 import type { KvError } from "@reefkv/client"
-import { findNames, findShape, isQueue, type Reads, readsAtOnce } from "@reefkv/format/internal/browse"
-import { folded, mentionsSchema } from "@reefkv/sql/internal"
+import { findNames, findShape, isQueue, type Reads, readsAtOnce } from "@reefkv/database"
+import { folded, mentionsSchema } from "@reefkv/sql"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { CtlError } from "../CtlError.ts"

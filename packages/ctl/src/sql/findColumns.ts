@@ -3,9 +3,8 @@
  * read.
  */
 import { setImmediate } from "node:timers/promises"
-import { type Database, unchecked } from "@reefkv/database/internal/api"
-import { type AnyCollection, inputOutlineOf, isFields, readShape } from "@reefkv/database/internal/rows"
-import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql/internal"
+import { type AnyCollection, type Database, inputOutlineOf, isFields, readShape, unchecked } from "@reefkv/database"
+import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql"
 
 /** Half of SQLite's limit of 2,000 columns, because that limit also applies to the result of a join. */
 const columnsMax = 1_000

@@ -2,8 +2,8 @@
  * Chooses SQLite indexes for the fields that repeat the row's key. `keyFields` is known only from a definition, and
  * without an index a subquery on a field such as `id` would scan its table for each row.
  */
-import type { Database } from "@reefkv/database/internal/api"
-import { type AnyCollection, isFields } from "@reefkv/database/internal/rows"
+import type { Database } from "@reefkv/database"
+import { type AnyCollection, isFields } from "@reefkv/database"
 
 /** Sampling the first rows is enough, because the choice of an index cannot change a query's result. */
 const sampledRows = 256

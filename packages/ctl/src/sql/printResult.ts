@@ -1,7 +1,7 @@
 /** Prints a query result. Tables and JSON lines are escaped as in `ctl rows`, and CSV as in `ctl export`. */
-import { syncStandardOutput } from "@reefkv/disk"
-import { jsonOf } from "@reefkv/format/internal/browse"
-import type { SqlResult } from "@reefkv/sql/internal"
+import { syncStandardOutput } from "@reefkv/base"
+import { jsonOf } from "@reefkv/database"
+import type { SqlResult } from "@reefkv/sql"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { onFile } from "../CtlError.ts"

@@ -1,7 +1,6 @@
 /** The types and errors that the readers of JSON and CSV pass to an import. */
 
-import type { AnyCollection } from "@reefkv/database/internal/rows"
-import type { KeyPart } from "@reefkv/format"
+import type { AnyCollection, KeyPart } from "@reefkv/database"
 import type { DateOrder } from "./options.ts"
 
 /**

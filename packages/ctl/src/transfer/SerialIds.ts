@@ -2,9 +2,8 @@
  * Prevents collisions between the serial ids that an import generates, the ids in the file, and the ids that the source
  * collection has used.
  */
-import type { Store } from "@reefkv/client/facade"
-import { type AnyCollection, fieldOf, keepIds, lockLastId, readShape } from "@reefkv/database/internal/rows"
-import { shown } from "@reefkv/format"
+import type { Store } from "@reefkv/client"
+import { type AnyCollection, fieldOf, keepIds, lockLastId, readShape, shown } from "@reefkv/database"
 import { BadInput, type FileRow } from "./FileRow.ts"
 
 export class SerialIds {

@@ -2,7 +2,7 @@
  * Parses the date in a CSV cell. A spreadsheet saves dates in their display format. The parser never guesses the order
  * of day and month, or the century.
  */
-import { shown } from "@reefkv/format"
+import { shown } from "@reefkv/database"
 import { BadInput } from "./FileRow.ts"
 import type { DateOrder, ImportOptions } from "./options.ts"
 import { instantOf, isoPartsOf, type TimeParts } from "./scalars.ts"

@@ -7,15 +7,17 @@
 
 import {
   type AnyCollection,
+  copyOf,
   elementIn,
   fieldIn,
   inputOutlineOf,
   isEqual,
   isFields,
   type Outline,
-  pathOf
-} from "@reefkv/database/internal/rows"
-import { copyOf, shown, shownPath } from "@reefkv/format"
+  pathOf,
+  shown,
+  shownPath
+} from "@reefkv/database"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { editedFieldsOf, fieldAt, hasConvertedPart, isConverted, wasMisfit } from "./convertedParts.ts"
 import { BadInput, type FileRow } from "./FileRow.ts"

@@ -5,7 +5,7 @@
  * `trim()` was added.
  */
 import { createHash } from "node:crypto"
-import { isFields, type Option, type Outline, variantsOf } from "@reefkv/database/internal/rows"
+import { isFields, type Option, type Outline, variantsOf } from "@reefkv/database"
 import { fieldOf } from "./fieldTypes.ts"
 import { toTagged } from "./taggedJson.ts"
 

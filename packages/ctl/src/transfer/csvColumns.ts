@@ -10,9 +10,9 @@ import {
   outputPartOf,
   partOf,
   pathOf,
-  type Schema
-} from "@reefkv/database/internal/rows"
-import { shown } from "@reefkv/format"
+  type Schema,
+  shown
+} from "@reefkv/database"
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"

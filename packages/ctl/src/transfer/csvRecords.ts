@@ -1,5 +1,5 @@
 /** Splits a CSV file into records of text, whichever delimiter and line ends a spreadsheet has chosen. */
-import { valueLimits } from "@reefkv/format"
+import { valueLimits } from "@reefkv/database"
 import { StrictDecoder } from "@reefkv/wire"
 import { CsvError, Parser } from "csv-parse"
 import { BadInput, rowTextMax } from "./FileRow.ts"

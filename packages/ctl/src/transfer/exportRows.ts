@@ -1,30 +1,28 @@
 /**
  * Exports the rows of a collection as text from one snapshot, either as they are stored or as a definition reads them.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { realClock } from "@reefkv/database/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import {
   type AnyCollection,
   checkFit,
-  hasExpired,
-  PageSize,
-  readPage,
-  readShape,
-  UnstoredValues,
-  valueWithTimes
-} from "@reefkv/database/internal/rows"
-import {
   decodeValue,
   describeKey,
+  hasExpired,
+  PageSize,
   type Range,
+  readPage,
+  readShape,
+  realClock,
   rowsOf,
   serialKey,
   shown,
   textOf,
   tuplesWith,
+  UnstoredValues,
   unpackKey,
+  valueWithTimes,
   withFoldGuard
-} from "@reefkv/format/internal"
+} from "@reefkv/database"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import { outlineIn } from "./fieldTypes.ts"

@@ -10,9 +10,9 @@ import {
   memoized,
   type Option,
   type Outline,
+  shownPath,
   variantsOf
-} from "@reefkv/database/internal/rows"
-import { shownPath } from "@reefkv/format"
+} from "@reefkv/database"
 import { BadInput } from "./FileRow.ts"
 import { fromMongo } from "./mongoJson.ts"
 import type { CellType } from "./options.ts"

@@ -3,7 +3,7 @@
  * program.
  */
 
-import { type KeyPart, shown } from "@reefkv/format"
+import { type KeyPart, shown } from "@reefkv/database"
 import { BadInput, checkKeyFields, type Destination, type FileRow, missingKey, placeholder } from "./FileRow.ts"
 import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
 import { fromMongo } from "./mongoJson.ts"

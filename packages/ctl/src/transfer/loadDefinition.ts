@@ -2,8 +2,7 @@
 import { existsSync } from "node:fs"
 import { resolve } from "node:path"
 import { pathToFileURL } from "node:url"
-import { type AnyCollection, isFields } from "@reefkv/database/internal/rows"
-import { shown, textOf } from "@reefkv/format"
+import { type AnyCollection, isFields, shown, textOf } from "@reefkv/database"
 import { BadInput } from "./FileRow.ts"
 
 /** Recognizes a collection by its structure, because the module may use its own copy of the library. */

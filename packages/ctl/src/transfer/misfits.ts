@@ -3,8 +3,7 @@
  * the program's transforms.
  */
 
-import { elementIn, fieldIn, isFields, memoized, type Outline, variantsOf } from "@reefkv/database/internal/rows"
-import { copyOf } from "@reefkv/format"
+import { copyOf, elementIn, fieldIn, isFields, memoized, type Outline, variantsOf } from "@reefkv/database"
 import { fieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
 import { allows } from "./fieldTypes.ts"
 

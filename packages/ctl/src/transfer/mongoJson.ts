@@ -1,5 +1,5 @@
 /** Decodes the type wrappers that mongoexport writes. Source: MongoDB's manual, "MongoDB Extended JSON (v2)". */
-import { isFields } from "@reefkv/database/internal/rows"
+import { isFields } from "@reefkv/database"
 import { bigintOf, numberOf } from "./scalars.ts"
 
 const style = { decimal: undefined, mayGroupByPoints: false }

@@ -2,7 +2,7 @@
  * The arguments of `exportRows` and `importRows`. The commands import this file at startup, so it must not load any
  * other module.
  */
-import type { Store } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client"
 
 export const cellTypes = ["string", "number", "boolean", "bigint", "date", "bytes", "json"] as const
 export type CellType = (typeof cellTypes)[number]

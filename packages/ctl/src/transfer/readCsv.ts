@@ -1,7 +1,6 @@
 /** Reads the rows of a CSV file. A row with a `$version` comes from an export; any other row is new input. */
 
-import { anything, fieldOf, isFields, type Outline } from "@reefkv/database/internal/rows"
-import { type KeyPart, shown } from "@reefkv/format"
+import { anything, fieldOf, isFields, type KeyPart, type Outline, shown } from "@reefkv/database"
 import { cellDateOf } from "./cellDate.ts"
 import { wasExportedAs } from "./convertedParts.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"

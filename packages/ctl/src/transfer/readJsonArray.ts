@@ -4,8 +4,7 @@
  * give the same values.
  */
 
-import { StrictDecoder } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf, StrictDecoder } from "@reefkv/wire"
 import { getManyValues, type Many, none } from "stream-chain/defs.js"
 import { jsonParser, type Token } from "stream-json/core/parser.js"
 import { BadInput, type Destination, type Entry, rowTextMax } from "./FileRow.ts"

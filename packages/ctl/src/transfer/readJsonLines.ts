@@ -1,6 +1,6 @@
 /** Reads JSON Lines, in which each line is the object of one row. */
 
-import { isFields } from "@reefkv/database/internal/rows"
+import { isFields } from "@reefkv/database"
 import { TextReader } from "@reefkv/wire"
 import { BadInput, type Destination, type Entry, type FileRow } from "./FileRow.ts"
 import { jsonRow } from "./jsonRow.ts"

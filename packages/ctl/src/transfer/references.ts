@@ -1,6 +1,5 @@
 /** How the export and import of one collection treat its references. */
-import type { Database } from "@reefkv/database/internal/api"
-import type { AnyCollection, StoredShape } from "@reefkv/database/internal/rows"
+import type { AnyCollection, Database, StoredShape } from "@reefkv/database"
 import { orphanText } from "../orphanText.ts"
 import { BadInput } from "./FileRow.ts"
 

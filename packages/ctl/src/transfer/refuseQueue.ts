@@ -2,9 +2,9 @@
  * Throws if the collection is a queue. A queue cannot be exported or imported, because its rows refer to each other and
  * to running consumers.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import type { StoredShape } from "@reefkv/database/internal/rows"
-import { isQueueKey, isQueueShape, rowsOf, shown, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
+import type { StoredShape } from "@reefkv/database"
+import { isQueueKey, isQueueShape, rowsOf, shown, tuplesWith, unpackKey } from "@reefkv/database"
 import { BadInput } from "./FileRow.ts"
 
 export const refuseQueue = async (reader: KvSnapshot, name: string, shape: StoredShape): Promise<void> => {

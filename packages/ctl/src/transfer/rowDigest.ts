@@ -7,8 +7,8 @@
  * is the only part that 0.6 compares.
  */
 
-import { isFields } from "@reefkv/database/internal/rows"
-import type { KeyPart } from "@reefkv/format"
+import type { KeyPart } from "@reefkv/database"
+import { isFields } from "@reefkv/database"
 import { digestOf, digestOfJson } from "./convertedParts.ts"
 import type { FileRow } from "./FileRow.ts"
 import { isTag, toTagged } from "./taggedJson.ts"

@@ -2,7 +2,7 @@
  * Parses numbers, times and bytes from text. Ambiguous text is rejected with a message that says how to resolve the
  * ambiguity.
  */
-import { shown } from "@reefkv/format"
+import { shown } from "@reefkv/database"
 import { DateTime, Option } from "effect"
 import { BadInput } from "./FileRow.ts"
 

@@ -3,8 +3,7 @@
  * whose name is a tag, such as `{ "$bigint": "7" }`. docs/guide/import-export.md lists the tags.
  */
 
-import { isFields } from "@reefkv/database/internal/rows"
-import { kindOf, shown, valueLimits } from "@reefkv/format"
+import { isFields, kindOf, shown, valueLimits } from "@reefkv/database"
 import { BadInput } from "./FileRow.ts"
 import { bytesOf, LongInteger, timeOf } from "./scalars.ts"
 

@@ -8,15 +8,17 @@
 import {
   type AnyCollection,
   anything,
+  copyOf,
   elementIn,
   fieldIn,
   inputOutlineOf,
   isFields,
   isUnchecked,
   type Outline,
+  shown,
+  shownPath,
   variantsOf
-} from "@reefkv/database/internal/rows"
-import { copyOf, shown, shownPath } from "@reefkv/format"
+} from "@reefkv/database"
 import { isConverted } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
 import type { ImportOptions } from "./options.ts"

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { hostname } from "node:os"
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
-import { awaitCondition, startCluster, type TestCluster } from "@reefkv/process/testing"
+import { awaitCondition, startCluster, type TestCluster } from "@reefkv/node/testing"
 import { runAt } from "../support/runCtl.ts"
 
 const setupMs = 120_000

@@ -1,7 +1,6 @@
 /** Each setting that can change at run time has one spelling: that of a file, of the environment, of a flag and of `ctl config`. */
 import { afterAll, expect, test } from "bun:test"
-import { decodeConfig, envName, keyName, schedulerKeys } from "@reefkv/config"
-import { runtimeSettings } from "@reefkv/config/internal"
+import { decodeConfig, envName, keyName, runtimeSettings, schedulerKeys } from "@reefkv/server"
 import { Effect, Exit, Result, Scope } from "effect"
 import { defaultSchedulerConfig } from "../../../scheduler/src/index.ts"
 import { configChangeOf } from "../../../server/src/pd/http/configJson.ts"

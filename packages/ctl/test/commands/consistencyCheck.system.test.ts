@@ -1,7 +1,7 @@
 /** A value that differs on one store, with a valid checksum, is found by `consistency-check`. */
 import { expect, test } from "bun:test"
 import { Engine, WriteBatch } from "@reefkv/engine"
-import { layerStoppedStore } from "@reefkv/process"
+import { layerStoppedStore } from "@reefkv/node"
 import {
   awaitCondition,
   awaitReplicated,
@@ -9,7 +9,7 @@ import {
   startCluster,
   steadyLeaderFlags,
   storeRegions
-} from "@reefkv/process/testing"
+} from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { runAt } from "../support/runCtl.ts"
 

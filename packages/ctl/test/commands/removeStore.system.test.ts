@@ -1,7 +1,7 @@
 /** `remove-store`, with real processes. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
-import { awaitCondition, awaitReplicated, startCluster } from "@reefkv/process/testing"
+import { awaitCondition, awaitReplicated, startCluster } from "@reefkv/node/testing"
 import { runAt } from "../support/runCtl.ts"
 
 const testTimeoutMs = 120_000

@@ -1,7 +1,7 @@
 /** `ctl status` as a person sees it, with real processes: exit codes, and the truth when most stores are dead. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { awaitCondition, spawnProcess, startCluster } from "@reefkv/process/testing"
+import { awaitCondition, spawnProcess, startCluster } from "@reefkv/node/testing"
 
 const main = join(import.meta.dir, "../../../../apps/ctl/src/main.ts")
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { MemoryEngine } from "@reefkv/engine-memory"
-import { loadEngine } from "@reefkv/process"
+import { loadEngine } from "@reefkv/node"
 import {
   GrpcSchedulerClient,
   SchedulerServer,

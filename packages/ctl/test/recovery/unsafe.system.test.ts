@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { connect } from "@reefkv/client"
-import { awaitCondition, awaitReplicated, startCluster, storeRegions } from "@reefkv/process/testing"
+import { awaitCondition, awaitReplicated, startCluster, storeRegions } from "@reefkv/node/testing"
 import { jsonAt, runAt } from "../support/runCtl.ts"
 
 interface Plan {

@@ -1,6 +1,6 @@
 /** Runs the tool in the process of the test. */
 import * as NodeServices from "@effect/platform-node/NodeServices"
-import { Shell } from "@reefkv/process"
+import { Shell } from "@reefkv/node"
 import { Effect, Layer } from "effect"
 import { Command } from "effect/cli"
 import { TestConsole } from "effect/testing"

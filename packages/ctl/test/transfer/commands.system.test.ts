@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { commandOf } from "@reefkv/process/testing"
+import { commandOf } from "@reefkv/node/testing"
 import { definition } from "./files.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-files-"))

@@ -1,6 +1,6 @@
 /** A database in memory, with the export and import of `ctl`. */
 import { join } from "node:path"
-import { openStore } from "@reefkv/embedded/internal"
+import { openStore } from "@reefkv/embedded"
 import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
 import { makeDatabase } from "../../../database/src/database/makeDatabase.ts"
 import { BadInput } from "../../src/transfer/FileRow.ts"

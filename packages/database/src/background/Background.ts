@@ -2,7 +2,7 @@
  * Runs the background work of an open database: filling indexes, deleting expired rows and consuming queues. No call
  * waits for this work, and the work does not keep the process alive.
  */
-import { outsideTransaction } from "@reefkv/client/internal"
+import { outsideTransaction } from "@reefkv/client"
 import { KvError } from "../errors/errors.ts"
 import type { Clock } from "../time/Clock.ts"
 

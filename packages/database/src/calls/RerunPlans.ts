@@ -6,8 +6,10 @@
  * which reserves no ranges, would never commit. So if a row outside the first plan has invalidated a run, the next run
  * keeps the first plan (collections/find/Replanner.ts).
  */
-import { packKey, tuplesWith } from "@reefkv/format"
+
 import { keyInRange } from "@reefkv/wire"
+import { packKey } from "../format/key.ts"
+import { tuplesWith } from "../format/layout.ts"
 
 export interface Invalidation {
   /** The stored key whose change has invalidated the previous run. */

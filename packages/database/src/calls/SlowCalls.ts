@@ -1,7 +1,8 @@
 /** Times the calls of a database that has the option `slowMs`, and reports the slow ones as the event `slow-call`. */
-import { shown } from "@reefkv/format"
+
 import { errorIn } from "../errors/errors.ts"
 import type { OnEvent } from "../events/events.ts"
+import { shown } from "../format/shown.ts"
 import type { Clock } from "../time/Clock.ts"
 import { CallMeter, startWith } from "./CallMeter.ts"
 

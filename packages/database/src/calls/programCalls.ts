@@ -2,7 +2,7 @@
  * Counts the program's calls in this process, so that background work on indexes can pause while the program is busy. A
  * simulated process counts no calls.
  */
-import { localProcess } from "@reefkv/client/internal"
+import { localProcess } from "@reefkv/client"
 
 let calls = 0
 

@@ -10,7 +10,7 @@
  *
  * A wrapped method needs no `this`, so it works as a callback and when it is destructured.
  */
-import { type AwaitedCalls, checkSurplus } from "@reefkv/client/internal"
+import { type AwaitedCalls, checkSurplus } from "@reefkv/client"
 import { withCaller } from "./callerStack.ts"
 import type { SlowCalls } from "./SlowCalls.ts"
 

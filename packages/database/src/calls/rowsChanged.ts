@@ -3,9 +3,8 @@
  * `rowsChanged`.
  */
 
-import { KvError } from "@reefkv/client"
-import { partlyWritten } from "@reefkv/client/internal"
-import { counted } from "@reefkv/wire/internal"
+import { KvError, partlyWritten } from "@reefkv/client"
+import { counted } from "@reefkv/wire"
 import { CollectionError } from "../errors/errors.ts"
 import { copyOfError } from "./callerStack.ts"
 

@@ -2,10 +2,9 @@
  * Implements `db.add` and `db.deleteCounter`. Additions that are waiting for the same counter are batched: they share
  * one position in the write queue and one commit, so they succeed or fail together.
  */
-import type { Store } from "@reefkv/client/facade"
-import type { Space, WritePermit, WriteQueue } from "@reefkv/client/internal"
-import type { KeyPart } from "@reefkv/format"
+import type { Space, Store, WritePermit, WriteQueue } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
+import type { KeyPart } from "../format/key.ts"
 import { storedKey } from "../store/storedKey.ts"
 import { type AddOptions, checkedChange } from "./counters.ts"
 import { type Change, changeCounter, deleteStored } from "./storedCounter.ts"

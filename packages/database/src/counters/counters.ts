@@ -1,8 +1,9 @@
 /** Counters: a bigint for each key, which can expire. */
-import type { KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
-import { counterDueExtraBytes, type KeyPart, keyBytesMax } from "@reefkv/format/internal"
+import type { KvSnapshot, StoreTransaction } from "@reefkv/client"
+import { checkOptions } from "@reefkv/client"
 import { CollectionError, tooLong } from "../errors/errors.ts"
+import type { KeyPart } from "../format/key.ts"
+import { counterDueExtraBytes, keyBytesMax } from "../format/layout.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import { type Duration, millisOf } from "../time/duration.ts"

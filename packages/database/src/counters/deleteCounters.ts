@@ -1,9 +1,10 @@
 /** Deletes the counters with a prefix, page by page. */
-import type { Store, StoreTransaction } from "@reefkv/client/facade"
-import { checkOptions, type WriteQueue } from "@reefkv/client/internal"
-import { type KeyPart, type Range, restOf, tuplesWith } from "@reefkv/format/internal"
+import type { Store, StoreTransaction } from "@reefkv/client"
+import { checkOptions, type WriteQueue } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import { errorIn } from "../errors/errors.ts"
+import type { KeyPart } from "../format/key.ts"
+import { type Range, restOf, tuplesWith } from "../format/layout.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import { expiriesOf, removeCounter } from "./storedCounter.ts"
 

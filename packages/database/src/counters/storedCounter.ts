@@ -6,22 +6,21 @@
  * program without TTL support drops the mark. Reads, and each `add` with a TTL, therefore read the expiry time even if
  * the mark is missing.
  */
-import type { Entry, KvSnapshot, Store, StoreTransaction } from "@reefkv/client/facade"
+import type { Entry, KvSnapshot, Store, StoreTransaction } from "@reefkv/client"
+import { mapKey } from "@reefkv/wire"
+import { deleteDue, type ExpiryList } from "../background/deleteDue.ts"
+import { unpackKey } from "../format/key.ts"
 import {
   counterDueExtraBytes,
   counterDueKey,
   counterExpiryKey,
   counterOfDue,
   countersDueBetween,
-  decodeValue,
-  encodeValue,
   join,
-  keyBytesMax,
-  msOf,
-  unpackKey
-} from "@reefkv/format/internal"
-import { mapKey } from "@reefkv/wire"
-import { deleteDue, type ExpiryList } from "../background/deleteDue.ts"
+  keyBytesMax
+} from "../format/layout.ts"
+import { msOf } from "../format/timestamps.ts"
+import { decodeValue, encodeValue } from "../format/values.ts"
 import { type ExpiryReader, onAlive, onOwnExpiry } from "../store/expiries.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import { tryRead } from "../store/read.ts"

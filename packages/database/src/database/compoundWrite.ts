@@ -2,8 +2,7 @@
  * Lets an adapter run a write of several steps at one position in the write queue, so that it stays ordered with the
  * database's single writes.
  */
-import type { ByteStore } from "@reefkv/client/facade"
-import type { Claim } from "@reefkv/client/internal"
+import type { ByteStore, Claim } from "@reefkv/client"
 
 /**
  * Runs `write` after the earlier writes of the claimed rows. `write` must use the `transaction` that it receives. A

@@ -1,5 +1,5 @@
 /** The methods of `db` for counters. */
-import { callingTransaction } from "@reefkv/client/internal"
+import { callingTransaction } from "@reefkv/client"
 import { listCounters } from "../collections/lists/counterList.ts"
 import { Adder } from "../counters/Adder.ts"
 import { expiresIn, total } from "../counters/counters.ts"

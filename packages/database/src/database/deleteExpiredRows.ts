@@ -3,14 +3,15 @@
  * that does not read the previous row leaves such an entry behind, and the background cleanup finds it only when it is
  * due.
  */
-import type { Entry, Store } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
-import { collectionIn, expiriesBetween, type KeyPart, rowKeyOf, unpackKey } from "@reefkv/format/internal"
+import type { Entry, Store } from "@reefkv/client"
+import { checkOptions } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import { rangeOf } from "../collections/keys/rowKeys.ts"
 import { findRow, writeRow } from "../collections/rows/writeRow.ts"
 import type { AnyCollection, Shapes } from "../collections/shapes/shapes.ts"
 import { errorIn } from "../errors/errors.ts"
+import { type KeyPart, unpackKey } from "../format/key.ts"
+import { collectionIn, expiriesBetween, rowKeyOf } from "../format/layout.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
 
 /** The most expiry entries that one transaction checks. */

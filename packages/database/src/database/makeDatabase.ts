@@ -1,12 +1,13 @@
 /** Builds the object `db` on a store. `Database` documents its methods. */
-import { hold } from "@reefkv/client"
-import type { Store, TransactionOptions } from "@reefkv/client/facade"
-import { reachabilityProbe, throughQueue } from "@reefkv/client/internal"
-import { describeKey, type KeyPart } from "@reefkv/format"
+
+import type { Store, TransactionOptions } from "@reefkv/client"
+import { hold, reachabilityProbe, throughQueue } from "@reefkv/client"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { directScope, wrapMethods } from "../calls/publicCalls.ts"
 import { TableReads } from "../collections/tables/TableReads.ts"
 import { KvError } from "../errors/errors.ts"
+import type { KeyPart } from "../format/key.ts"
+import { describeKey } from "../format/shown.ts"
 import { makeLive } from "../live/makeLive.ts"
 import { type Lease, type LockOptions, withLock } from "../locks/lock.ts"
 import { callingJobSignal, inCallingJob } from "../queues/jobContext.ts"

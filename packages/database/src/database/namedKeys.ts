@@ -3,8 +3,8 @@
  * showing its bytes.
  */
 import { KvError } from "@reefkv/client"
-import { describeStored } from "@reefkv/format"
 import { printable, terminalLine } from "@reefkv/wire"
+import { describeStored } from "../format/layout.ts"
 import { describeGroupRow } from "../queues/groupNames.ts"
 
 export const throwNamed = (error: unknown): never => {

@@ -1,6 +1,6 @@
-/** The object `db.raw`. It also carries the internals that `reefkv/sql`, `reefkv/testing` and the adapters need. */
-import type { ByteStore, Store } from "@reefkv/client/facade"
-import { defaultTimeoutMs } from "@reefkv/client/internal"
+/** The object `db.raw`. It also carries the internals that `reefkv/sql`, `tests/producting` and the adapters need. */
+import type { ByteStore, Store } from "@reefkv/client"
+import { defaultTimeoutMs } from "@reefkv/client"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"

@@ -1,5 +1,5 @@
 /** The object that `db.snapshot` returns. */
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot } from "@reefkv/client"
 import { directScope, wrapMethods } from "../calls/publicCalls.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
 import { publicTable } from "../collections/tables/publicTables.ts"

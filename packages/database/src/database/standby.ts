@@ -11,11 +11,11 @@
  * - Catching up waits for the holder's writes, and leaves the archive with the holder. Only a durable standby can do
  *   that.
  */
-import type { Store, StoreTransaction } from "@reefkv/client/facade"
-import { fillerKey } from "@reefkv/format"
+import type { Store, StoreTransaction } from "@reefkv/client"
 import { terminalLine } from "@reefkv/wire"
 import { Background } from "../background/Background.ts"
 import { CollectionError, KvError } from "../errors/errors.ts"
+import { fillerKey } from "../format/layout.ts"
 import type { Clock } from "../time/Clock.ts"
 
 export interface StandbyOptions {

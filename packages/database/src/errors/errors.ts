@@ -3,10 +3,11 @@
  * arguments do not fit a collection.
  */
 import { KvError as ClientError } from "@reefkv/client"
-import { describeKey, type KeyPart, shown } from "@reefkv/format"
+import type { KvErrorCode, KvErrorReason } from "@reefkv/wire"
 import { terminalLine } from "@reefkv/wire"
-import type { KvErrorCode, KvErrorReason } from "@reefkv/wire/internal/published"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
+import type { KeyPart } from "../format/key.ts"
+import { describeKey, shown } from "../format/shown.ts"
 
 export type { KvErrorCode, KvErrorReason }
 

@@ -3,8 +3,7 @@
  * by the row's key. In a plain index, the entry's key is this sort key. In a unique index, the row's key is left out.
  * If the index is on an array, a row has one entry for each distinct element.
  */
-import { isBytes, mapKey } from "@reefkv/wire"
-import { newBytes } from "@reefkv/wire/internal"
+import { isBytes, mapKey, newBytes } from "@reefkv/wire"
 import { kindOf } from "./Copier.ts"
 import { foldCase } from "./foldCase.ts"
 import {

@@ -19,7 +19,7 @@
  *    ("", 5, time, ...key)             → null                   the same, in the order of the times
  */
 
-import { slabJoin } from "@reefkv/wire/internal"
+import { slabJoin } from "@reefkv/wire"
 import { type KeyPart, packKey, unpackKey } from "./key.ts"
 import { describeKey } from "./shown.ts"
 

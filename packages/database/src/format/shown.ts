@@ -1,7 +1,7 @@
 /** Formats users' keys and property paths for error messages. */
-import { shown, shownLengthMax } from "@reefkv/wire/internal"
+import { shown, shownLengthMax } from "@reefkv/wire"
 
-export { shown, textOf } from "@reefkv/wire/internal/published"
+export { shown, textOf } from "@reefkv/wire"
 
 /** The maximum number of path parts shown. A longer path is shortened in the middle. */
 const pathPartsMax = 16

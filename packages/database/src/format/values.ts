@@ -8,8 +8,7 @@
  *     Error         tag 27 on [name, message, { stack, cause, … }, its enumerable properties]
  */
 
-import { isBytes } from "@reefkv/wire"
-import { KvError } from "@reefkv/wire/internal/KvError"
+import { isBytes, KvError } from "@reefkv/wire"
 import * as cbor from "cbor-x/decode"
 import { Encoder } from "cbor-x/encode"
 import { Copier, type Limits, noLimits, tags } from "./Copier.ts"

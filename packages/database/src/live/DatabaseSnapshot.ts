@@ -1,9 +1,10 @@
 /** What `db.snapshot` returns, and what the function of a live query gets. */
-import type { KeyPart } from "@reefkv/format"
+
 import type { TableReader } from "../collections/contract/Table.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { IndexFields } from "../collections/definitions/indexEntries.ts"
 import type { CounterList, CounterListOptions } from "../collections/lists/counterList.ts"
+import type { KeyPart } from "../format/key.ts"
 
 type Key = ReadonlyArray<KeyPart>
 

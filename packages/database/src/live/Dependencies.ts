@@ -2,9 +2,10 @@
  * Records what the result of one run of a live query depends on: the keys and ranges that it has read, grouped by
  * change feed, and the earliest expiry time among them.
  */
-import { ReadSet, readSetBounds } from "@reefkv/client/internal"
-import { decodeRow, msOf, type Range } from "@reefkv/format"
+import { ReadSet, readSetBounds } from "@reefkv/client"
 import { equalBytes, mapKey } from "@reefkv/wire"
+import { decodeRow, type Range } from "../format/layout.ts"
+import { msOf } from "../format/timestamps.ts"
 import { type Interval, RangeIndex } from "./RangeIndex.ts"
 
 /** If a run reads more keys and scan pages than this, it depends on the whole of each collection that it has used. */

@@ -7,11 +7,10 @@
  * running, and checks each new subscription against them.
  */
 
-import type { Change, Store } from "@reefkv/client/facade"
-import { needsKnownHistory } from "@reefkv/client/internal"
-import type { Range } from "@reefkv/format"
-import { mapKey } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import type { Change, Store } from "@reefkv/client"
+import { needsKnownHistory } from "@reefkv/client"
+import { firstNotBelow, mapKey } from "@reefkv/wire"
+import type { Range } from "../format/layout.ts"
 import { type Interval, RangeIndex, type RangeNode } from "./RangeIndex.ts"
 
 /** A feed keeps this many recent changes. If more arrive during one run, the query runs again. */

@@ -3,10 +3,11 @@
  * If the feed's watch fails with a transient error, its queries run again, and so start a new feed from their new
  * snapshots.
  */
-import type { Store } from "@reefkv/client/facade"
-import { allCounters, counterKey, type KeyPart, packKey, type Range, tuplesWith } from "@reefkv/format"
+import type { Store } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { isOutsideRights } from "../errors/errors.ts"
+import { type KeyPart, packKey } from "../format/key.ts"
+import { allCounters, counterKey, type Range, tuplesWith } from "../format/layout.ts"
 import type { Clock } from "../time/Clock.ts"
 import { Feed, type FeedHost, type Subscriber } from "./Feed.ts"
 import { isTransient, retryMs } from "./isTransient.ts"

@@ -4,12 +4,15 @@
  *
  *   stale ── the reader asks ──▶ running ──▶ current ── a change, an expiry, or a lost feed ──▶ stale
  */
+
+import type { Store } from "@reefkv/client"
 import { hold } from "@reefkv/client"
-import type { Store } from "@reefkv/client/facade"
-import { encodeExactly, msOf, Unstorable } from "@reefkv/format"
 import { makeSequence } from "../background/sequence.ts"
 import { RerunPlans } from "../calls/RerunPlans.ts"
 import { errorIn } from "../errors/errors.ts"
+import { Unstorable } from "../format/Copier.ts"
+import { msOf } from "../format/timestamps.ts"
+import { encodeExactly } from "../format/values.ts"
 import type { Clock } from "../time/Clock.ts"
 import type { Dependencies } from "./Dependencies.ts"
 import type { Subscriber } from "./Feed.ts"

@@ -3,7 +3,7 @@
  * trigger reruns forever. A read through `db` would not be recorded, so the result would silently become out of date.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import { isInsideTransaction } from "@reefkv/client/internal"
+import { isInsideTransaction } from "@reefkv/client"
 import { errorIn } from "../errors/errors.ts"
 
 export class QueryContext {

@@ -2,9 +2,8 @@
  * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
  * function has returned.
  */
-import type { KvSnapshot, Store } from "@reefkv/client/facade"
-import { type KvDirectReads, recording } from "@reefkv/client/internal"
-import { type KeyPart, msOf } from "@reefkv/format"
+import type { KvSnapshot, Store } from "@reefkv/client"
+import { type KvDirectReads, recording } from "@reefkv/client"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { RerunPlans } from "../calls/RerunPlans.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
@@ -14,6 +13,8 @@ import { publicTable, writingMethods } from "../collections/tables/publicTables.
 import { TableReads } from "../collections/tables/TableReads.ts"
 import { type Counter, readCounter } from "../counters/storedCounter.ts"
 import { errorIn } from "../errors/errors.ts"
+import type { KeyPart } from "../format/key.ts"
+import { msOf } from "../format/timestamps.ts"
 import { isQueue } from "../queues/queue.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"

@@ -1,5 +1,5 @@
 /** Runs the functions of live queries, each on a new snapshot, and only a bounded number at a time. */
-import type { Store } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client"
 import type { RerunPlans } from "../calls/RerunPlans.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import { errorIn } from "../errors/errors.ts"

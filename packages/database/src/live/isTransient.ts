@@ -1,5 +1,5 @@
 /** The errors after which a live query runs again instead of failing. */
-import { isTokenOutage } from "@reefkv/client/internal"
+import { isTokenOutage } from "@reefkv/client"
 import { KvError } from "../errors/errors.ts"
 
 /** The pause before a query is retried after a transient error. */

@@ -5,8 +5,7 @@
  * 2. LiveQuery.ts subscribes to these ranges, and yields the result unless it equals the last one.
  * 3. The shared watch of each collection (Feed.ts) marks the query as stale when one of its ranges changes.
  */
-import { checkSignal, endedBy } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client/internal"
+import { checkOptions, checkSignal, endedBy } from "@reefkv/client"
 import { errorIn } from "../errors/errors.ts"
 import type { LiveOptions } from "./LiveOptions.ts"
 import { LiveQuery, type QueryHost } from "./LiveQuery.ts"

@@ -3,9 +3,9 @@
  * holds the lock, because its signal is aborted only when the next renewal fails. Without fencing, it could meanwhile
  * write entries of an index that another process has dropped.
  */
-import type { KvSnapshot, Store } from "@reefkv/client/facade"
-import { later } from "@reefkv/format"
+import type { KvSnapshot, Store } from "@reefkv/client"
 import { errorIn } from "../errors/errors.ts"
+import { later } from "../format/timestamps.ts"
 import { recordOf } from "./lock.ts"
 
 /** Returns a store whose transactions commit only while no other process has taken the lock. `name` is for errors. */

@@ -1,7 +1,8 @@
 /** One running consumer: it takes messages while it has room, starts their jobs, and winds down after a stop. */
-import { generatedId, serialOf } from "@reefkv/format/internal"
+
 import { deferredMs } from "../background/Background.ts"
 import { errorIn } from "../errors/errors.ts"
+import { generatedId, serialOf } from "../format/messages.ts"
 import { Attempt, type Worker, windDownMs } from "./Attempt.ts"
 import { DamagedMessages } from "./DamagedMessages.ts"
 import { FinishedJobs } from "./FinishedJobs.ts"

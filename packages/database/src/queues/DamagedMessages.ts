@@ -3,11 +3,12 @@
  * rows at once. One damaged row therefore fails every take, and the error does not identify the row. If both a message
  * and its commit record fail their checksum, the message cannot even be deleted, and stays in the queue.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { type Message, messageId, queueKeys, serialOf, tuplesWith } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { errorIn, KvError } from "../errors/errors.ts"
+import { tuplesWith } from "../format/layout.ts"
+import { type Message, messageId, queueKeys, serialOf } from "../format/messages.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { errorText } from "./failureDetails.ts"

@@ -3,23 +3,19 @@
  * directly on the stored bytes, because a table would read each row again before deleting it, which would cost one more
  * round trip per job.
  */
-import type { KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
+import type { KvSnapshot, StoreTransaction } from "@reefkv/client"
+import { packKey, unpackKey } from "../format/key.ts"
+import { join, longestLeaseKey, rowsOf } from "../format/layout.ts"
 import {
-  encodeExactly,
-  encodeValue,
-  join,
   type Locator,
-  longestLeaseKey,
   type Message,
   type Promotion,
-  packKey,
   type QueueKey,
   queueKeys,
-  rowsOf,
   type Slot,
-  serialOf,
-  unpackKey
-} from "@reefkv/format/internal"
+  serialOf
+} from "../format/messages.ts"
+import { encodeExactly, encodeValue } from "../format/values.ts"
 import type { PageSize } from "../store/PageSize.ts"
 import { entryPages, read } from "../store/read.ts"
 import { longestLeaseMs } from "./counts.ts"

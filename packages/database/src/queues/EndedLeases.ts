@@ -5,7 +5,10 @@
  * A message with a priority or a group is moved forward by its promotion row. For other messages, such a row would cost
  * two more writes per job. Instead, a consumer that has a backlog scans the keys of the due messages once.
  */
-import { encodeValue, hasLane, lanesEnd, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
+
+import { hasLane, lanesEnd, queueMsOf } from "../format/lanes.ts"
+import { type QueueKey, queueKeys, serialOf } from "../format/messages.ts"
+import { encodeValue } from "../format/values.ts"
 import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { Holder } from "./JobLease.ts"
 import { isBefore, keyAfter, keyAt } from "./keyOrder.ts"

@@ -15,8 +15,10 @@
  * A consumer that takes messages writes neither the tail nor the delayed row, so that it does not conflict with
  * senders. With `groupOrder: "none"`, senders do not write these rows either.
  */
-import { priorityStep, type QueueKey, queueKeys } from "@reefkv/format/internal"
+
 import type { Table } from "../collections/contract/Table.ts"
+import { priorityStep } from "../format/lanes.ts"
+import { type QueueKey, queueKeys } from "../format/messages.ts"
 import { isBefore, keyAt } from "./keyOrder.ts"
 
 /** The table of the helper rows. The value of each row is a list of message keys. */

@@ -19,7 +19,8 @@
  *
  * The look-back decides only how soon a message is found. The order within a group is ensured by `GroupRows`.
  */
-import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep, type QueueKey } from "@reefkv/format/internal"
+import { firstLaneAt, laneOf, laneStep, lanesEnd, priorityStep } from "../format/lanes.ts"
+import type { QueueKey } from "../format/messages.ts"
 import { PageSize } from "../store/PageSize.ts"
 import type { DueRows } from "./DueRows.ts"
 import { isBefore, keyAt } from "./keyOrder.ts"

@@ -11,9 +11,10 @@
  *    lane before the move:  sent at 100 │ sent at 300                  only the first one can be taken
  *    lane after the move:   sent at 100, due at 200, sent at 300
  */
-import { queueMsOf } from "@reefkv/format/internal"
+
 import { deferredMs } from "../background/Background.ts"
 import { KvError } from "../errors/errors.ts"
+import { queueMsOf } from "../format/lanes.ts"
 import type { Holder } from "./JobLease.ts"
 import { PromotionScanner } from "./PromotionScanner.ts"
 import type { QueueHost } from "./QueueHost.ts"

@@ -3,8 +3,9 @@
  * Promotions are sorted by time and do not name their group, so one scan serves all moves that have asked since the
  * previous scan began.
  */
-import type { Store } from "@reefkv/client/facade"
-import { laneOf, type QueueKey, queueKeys, serialOf } from "@reefkv/format/internal"
+import type { Store } from "@reefkv/client"
+import { laneOf } from "../format/lanes.ts"
+import { type QueueKey, queueKeys, serialOf } from "../format/messages.ts"
 import { PageSize, pageBytesMax } from "../store/PageSize.ts"
 import { DueRows, type Found, promotionAt } from "./DueRows.ts"
 import { keyAfter } from "./keyOrder.ts"

@@ -1,12 +1,12 @@
 /** The services that a database provides to its queues. */
 
-import type { Store } from "@reefkv/client/facade"
-import type { QueueKey } from "@reefkv/format/internal"
+import type { Store } from "@reefkv/client"
 import type { Background } from "../background/Background.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
 import type { OnEvent } from "../events/events.ts"
+import type { QueueKey } from "../format/messages.ts"
 import type { Transact } from "./queue.ts"
 import type { Repairs } from "./Repairs.ts"
 import type { StoredQueues } from "./StoredQueues.ts"

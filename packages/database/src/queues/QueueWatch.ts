@@ -4,22 +4,12 @@
  * only while the consumer needs them, because during a backlog each consumer would receive every write of all other
  * consumers.
  */
-import type { Store } from "@reefkv/client/facade"
-import {
-  allSlots,
-  groupOfSlot,
-  join,
-  type KeyPart,
-  laneOf,
-  lanesEnd,
-  packKey,
-  type QueueKey,
-  queueKeys,
-  queueMsOf,
-  rowsOf,
-  unpackKey
-} from "@reefkv/format/internal"
+import type { Store } from "@reefkv/client"
 import { lookAgainMs, type Notice, watch } from "../background/changes.ts"
+import { type KeyPart, packKey, unpackKey } from "../format/key.ts"
+import { laneOf, lanesEnd, queueMsOf } from "../format/lanes.ts"
+import { join, rowsOf } from "../format/layout.ts"
+import { allSlots, groupOfSlot, type QueueKey, queueKeys } from "../format/messages.ts"
 import { Alarm } from "../time/Alarm.ts"
 import type { Clock } from "../time/Clock.ts"
 import type { HeadsView } from "./Heads.ts"

@@ -10,10 +10,10 @@
  * - `resend` and `discard` wait only if they find no dead letter.
  * - Lists, counts and the tools' views use no helper row, so they need no right to write.
  */
-import { outsideTransaction } from "@reefkv/client/internal"
-import { type Locator, queueKeys } from "@reefkv/format/internal"
+import { outsideTransaction } from "@reefkv/client"
 import { updateShape } from "../collections/shapes/storedShape.ts"
 import { errorIn } from "../errors/errors.ts"
+import { type Locator, queueKeys } from "../format/messages.ts"
 import { QueueRows } from "./QueueRows.ts"
 import type { Messages, QueueTransaction, Transact } from "./queue.ts"
 import type { RepairHost, repairRows } from "./repairRows.ts"

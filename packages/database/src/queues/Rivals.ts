@@ -8,9 +8,11 @@
  *
  * Cost: nothing for a take without a conflict, and usually at most two short scans for each conflict.
  */
-import { type Message, type QueueKey, queueMsOf } from "@reefkv/format/internal"
+
 import type { TableReader } from "../collections/contract/Table.ts"
 import { KvError } from "../errors/errors.ts"
+import { queueMsOf } from "../format/lanes.ts"
+import type { Message, QueueKey } from "../format/messages.ts"
 import { keyAt } from "./keyOrder.ts"
 
 /** The most messages that a consumer skips. */

@@ -1,4 +1,4 @@
-import { generatedId, type Serial } from "@reefkv/format/internal"
+import { generatedId, type Serial } from "../format/messages.ts"
 import type { Messages } from "./queue.ts"
 
 /** Thrown for a locator that names no message, which proves that the queue needs its repair. `Repairs` catches it. */

@@ -2,9 +2,9 @@
  * Keeps consumers, schedules and cleanups idle while the database may be empty. Their writes would keep a restore from
  * starting, and what they have learned would be wrong after it.
  */
-import type { Store } from "@reefkv/client/facade"
-import { shapeKey } from "@reefkv/format"
+import type { Store } from "@reefkv/client"
 import { isHalfRestored } from "../errors/errors.ts"
+import { shapeKey } from "../format/layout.ts"
 
 export class StoredQueues {
   private readonly store: Store

@@ -27,7 +27,8 @@
  *  9. `onCommit` advances the positions, and starts the moves. They run concurrently with the next takes.
  * 10. The jobs start, and `QueueWatch.next` waits until there is a reason for another take.
  */
-import { firstLaneAt, laneOf, lanesEnd, priorityStep, type QueueKey, queueMsOf } from "@reefkv/format/internal"
+import { firstLaneAt, laneOf, lanesEnd, priorityStep, queueMsOf } from "../format/lanes.ts"
+import type { QueueKey } from "../format/messages.ts"
 import { type DueRows, promotionAt } from "./DueRows.ts"
 import type { Dequeue } from "./dequeue.ts"
 import { Heads, type HeadsView } from "./Heads.ts"

@@ -1,27 +1,27 @@
 /** Lists the messages that have not ended, deletes a backlog, and ends the delay of a message. */
 
-import { checkOptions, unreadLoop } from "@reefkv/client/internal"
-import {
-  attemptsOf,
-  dueMsOf,
-  encodeValue,
-  type Message,
-  type MessageState,
-  messageId,
-  msOf,
-  type QueueKey,
-  queueKeys,
-  queueMsOf,
-  serialOf,
-  shown,
-  stateOf
-} from "@reefkv/format/internal"
-import { GroupSearch, queueKeyIn } from "@reefkv/format/internal/browse"
-import { counted } from "@reefkv/wire/internal"
+import { checkOptions, unreadLoop } from "@reefkv/client"
+import { counted } from "@reefkv/wire"
 import { afterPart } from "../calls/rowsChanged.ts"
 import type { TableReader } from "../collections/contract/Table.ts"
 import { TableReads } from "../collections/tables/TableReads.ts"
 import { errorIn } from "../errors/errors.ts"
+import { GroupSearch } from "../format/browse/GroupSearch.ts"
+import { queueKeyIn } from "../format/browse/storedMessage.ts"
+import { dueMsOf, queueMsOf } from "../format/lanes.ts"
+import {
+  attemptsOf,
+  type Message,
+  type MessageState,
+  messageId,
+  type QueueKey,
+  queueKeys,
+  serialOf,
+  stateOf
+} from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
+import { msOf } from "../format/timestamps.ts"
+import { encodeValue } from "../format/values.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { keyAfter, keyAt } from "./keyOrder.ts"

@@ -1,11 +1,13 @@
 /** Implements `db.upgrade` and `db.downgrade` for a queue. messageForm.ts says how senders use the version. */
-import { decodeValue, type Row, rowsOf, tuplesWith } from "@reefkv/format"
+
 import { writeRow } from "../collections/rows/writeRow.ts"
 import { forEachRow, type Visit } from "../collections/schemaChanges/forEachRow.ts"
 import { onRowRewritten } from "../collections/schemaChanges/RewrittenRows.ts"
 import { outlastLease, type ShapeWork } from "../collections/schemaChanges/ShapeWork.ts"
 import { updateShape } from "../collections/shapes/storedShape.ts"
 import { CollectionError } from "../errors/errors.ts"
+import { type Row, rowsOf, tuplesWith } from "../format/layout.ts"
+import { decodeValue } from "../format/values.ts"
 import { upgraded } from "../schemas/upgraded.ts"
 import { encoded } from "../schemas/validated.ts"
 import { formOf, type MessageForm } from "./messageForm.ts"

@@ -1,4 +1,4 @@
-import type { Store } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client"
 
 /**
  * Returns how far the database's time is ahead of the system clock, in milliseconds. The database's time never goes

@@ -2,10 +2,9 @@
  * Takes messages of a queue and gives them to a function. Each message is taken for the time of a lease, which is renewed while the
  * function runs. If this process dies, the lease ends and another consumer takes the message.
  */
-import { checkSignal, hold } from "@reefkv/client"
-import { checkingSurplus, checkOptions } from "@reefkv/client/internal"
-import { shown } from "@reefkv/format/internal"
+import { checkingSurplus, checkOptions, checkSignal, hold } from "@reefkv/client"
 import { errorIn } from "../errors/errors.ts"
+import { shown } from "../format/shown.ts"
 import { type Duration, millisOf, msMax } from "../time/duration.ts"
 import type { Job } from "./Attempt.ts"
 import { type ConsumerHost, ConsumerLoop } from "./ConsumerLoop.ts"

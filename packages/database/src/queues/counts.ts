@@ -3,22 +3,12 @@
  * only by its value, so the messages that are due within the longest lease are read. No count is stored, because all
  * senders would conflict on its key.
  */
-import type { Store } from "@reefkv/client/facade"
-import {
-  decodeValue,
-  dueMsOf,
-  encodeValue,
-  isInLane,
-  lanePagesMax,
-  laneStep,
-  lanesEnd,
-  longestLeaseKey,
-  type Message,
-  type QueueKey,
-  queueMsOf,
-  stateOf
-} from "@reefkv/format/internal"
+import type { Store } from "@reefkv/client"
 import type { TableReader } from "../collections/contract/Table.ts"
+import { dueMsOf, isInLane, lanePagesMax, laneStep, lanesEnd, queueMsOf } from "../format/lanes.ts"
+import { longestLeaseKey } from "../format/layout.ts"
+import { type Message, type QueueKey, stateOf } from "../format/messages.ts"
+import { decodeValue, encodeValue } from "../format/values.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { keyAfter } from "./keyOrder.ts"
 import type { QueueSnapshot } from "./QueueHost.ts"

@@ -1,7 +1,9 @@
 /** The times of a cron expression in a time zone. The library that computes them is loaded on first use. */
-import { type Schedule, shown } from "@reefkv/format/internal"
-import { messageOf } from "@reefkv/wire/internal"
+
+import { messageOf } from "@reefkv/wire"
 import { errorIn } from "../errors/errors.ts"
+import type { Schedule } from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
 
 /** Returns the first occurrence after a time. */
 export type NextAfter = (ms: number) => number

@@ -3,7 +3,8 @@
  * interpretation cannot change, because stored schedules must keep their times. So `repeat` refuses the first kind, and
  * warns about the second. Each text says how the part is interpreted, and what to write instead.
  */
-import { type Schedule, shown } from "@reefkv/format/internal"
+import type { Schedule } from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
 
 interface Fields {
   /** Undefined in an expression of five fields. */

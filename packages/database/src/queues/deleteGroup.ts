@@ -8,31 +8,25 @@
  * A running job loses its message, as if another consumer had finished it. Its outcome then stores no retry, dead
  * letter or kept id. The job keeps its slot, which limits `groupConcurrency` until the handler returns.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
-import {
-  allSchedules,
-  encodeValue,
-  type IdClaim,
-  isInLane,
-  laneOf,
-  lanesEnd,
-  type Message,
-  messageId,
-  priorityMax,
-  priorityStep,
-  type QueueKey,
-  queueKeys,
-  queueMsOf,
-  rowsOf,
-  type Schedule,
-  type Slot,
-  serialOf,
-  shown,
-  tuplesWith
-} from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
+import { checkOptions } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import { errorIn } from "../errors/errors.ts"
+import { isInLane, laneOf, lanesEnd, priorityMax, priorityStep, queueMsOf } from "../format/lanes.ts"
+import { rowsOf, tuplesWith } from "../format/layout.ts"
+import {
+  allSchedules,
+  type IdClaim,
+  type Message,
+  messageId,
+  type QueueKey,
+  queueKeys,
+  type Schedule,
+  type Slot,
+  serialOf
+} from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
+import { encodeValue } from "../format/values.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
 import type { DeleteGroupOptions } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"

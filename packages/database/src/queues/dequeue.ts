@@ -3,19 +3,9 @@
  * first. Within a priority the groups are served round robin, and the messages without a group count as one more group.
  * Each pair of priority and group has its own key range, called a lane; see lanes.ts of @reefkv/format.
  */
-import {
-  firstLaneAt,
-  generatedId,
-  hasLane,
-  laneOf,
-  laneStep,
-  lanesEnd,
-  later,
-  priorityStep,
-  type QueueKey,
-  queueKeys,
-  serialOf
-} from "@reefkv/format/internal"
+import { firstLaneAt, hasLane, laneOf, laneStep, lanesEnd, priorityStep } from "../format/lanes.ts"
+import { generatedId, type QueueKey, queueKeys, serialOf } from "../format/messages.ts"
+import { later } from "../format/timestamps.ts"
 import { type PageSize, pageBytesMax } from "../store/PageSize.ts"
 import type { DueRows, Found, Page } from "./DueRows.ts"
 import { type Heads, type HeadsView, plainLane, recentMs } from "./Heads.ts"

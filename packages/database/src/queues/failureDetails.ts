@@ -3,7 +3,11 @@
  * caused it. The value can be anything: huge, cyclic, or with getters that throw. So each traversal has a bound, and no
  * function in this file throws.
  */
-import { encodeValue, type Message, textOf, valueLimits } from "@reefkv/format/internal"
+
+import { valueLimits } from "../format/Copier.ts"
+import type { Message } from "../format/messages.ts"
+import { textOf } from "../format/shown.ts"
+import { encodeValue } from "../format/values.ts"
 
 type Details = Pick<Message, "causes" | "stack">
 

@@ -14,7 +14,7 @@
  * Release 0.13 knows neither `next` nor `followsAtMs`. It runs a follower like any delayed message, so none is lost or
  * stranded. The follower is not in the claim's `serial` or `earlier`, because 0.13 would then drop the job's `again`.
  */
-import { attemptsOf, type IdClaim, isTaken, queueKeys, serialOf, stateOf } from "@reefkv/format/internal"
+import { attemptsOf, type IdClaim, isTaken, queueKeys, serialOf, stateOf } from "../format/messages.ts"
 import type { Caller } from "./jobContext.ts"
 import { claimOf, isSame, type QueueRows, type Stored } from "./QueueRows.ts"
 

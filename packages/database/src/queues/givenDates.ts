@@ -5,8 +5,9 @@
  * which consumers use to move it. A database without a clock offset writes no such rows.
  */
 
-import { type GivenDate, isTaken, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
 import type { Collection } from "../collections/definitions/Collection.ts"
+import { queueMsOf } from "../format/lanes.ts"
+import { type GivenDate, isTaken, type QueueKey, queueKeys, serialOf } from "../format/messages.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows } from "./QueueRows.ts"

@@ -2,8 +2,11 @@
  * Remembers the names of recently written queue groups, for error messages. The stored keys contain only the hash of a
  * group's name.
  */
-import { shown } from "@reefkv/format"
-import { lanesEnd, priorityStep, queueKeys, unpackKey } from "@reefkv/format/internal"
+
+import { unpackKey } from "../format/key.ts"
+import { lanesEnd, priorityStep } from "../format/lanes.ts"
+import { queueKeys } from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
 
 /**
  * The most names that are remembered. Beyond that, the least recently written group is forgotten, and an error calls it

@@ -6,7 +6,7 @@
  * - A handler's `send` with its job's id sends the successor, which neither `keepId` nor another send may displace.
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
-import type { Serial } from "@reefkv/format/internal"
+import type { Serial } from "../format/messages.ts"
 
 /** The job that sends a message. */
 export interface Caller {

@@ -1,5 +1,5 @@
 /** The order of the keys of a queue. */
-import type { QueueKey } from "@reefkv/format/internal"
+import type { QueueKey } from "../format/messages.ts"
 
 /**
  * A tiny time step, used to turn an inclusive bound into an exclusive bound. Times can have fractions of a millisecond.

@@ -1,6 +1,9 @@
 /** The options of `send` and `repeat` that decide when a due message is delivered. */
-import { type Message, priorityMax, shown } from "@reefkv/format/internal"
+
 import { errorIn, tooLong } from "../errors/errors.ts"
+import { priorityMax } from "../format/lanes.ts"
+import type { Message } from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
 import { checkName } from "./queue.ts"
 
 export interface LaneOptions {

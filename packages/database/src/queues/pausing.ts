@@ -8,20 +8,21 @@
  * Cost: a ReefKV store validates the read within a one-phase commit, with no further request or write. A take that
  * spans regions or runs on TiKV commits in two phases, and reads the row again between them.
  */
+
+import type { Table, TableReader } from "../collections/contract/Table.ts"
+import { findFailures } from "../format/browse/queueFailures.ts"
+import { queueMsOf } from "../format/lanes.ts"
 import {
   allSlots,
   generatedId,
   groupOfSlot,
   longRunMs,
-  msOf,
   type Pause,
   type QueueKey,
   queueKeys,
-  queueMsOf,
   type Slot
-} from "@reefkv/format/internal"
-import { findFailures } from "@reefkv/format/internal/browse"
-import type { Table, TableReader } from "../collections/contract/Table.ts"
+} from "../format/messages.ts"
+import { msOf } from "../format/timestamps.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { countMessages, oldestDueMs, type QueueCounts } from "./counts.ts"
 import type { QueueHost, QueueSnapshot } from "./QueueHost.ts"

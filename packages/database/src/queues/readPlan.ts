@@ -2,8 +2,8 @@
  * Executes a `ReadPlan` on a snapshot. A plan describes a search of a queue without doing I/O, so that programs can
  * share it with `ctl` and the dashboard.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import type { ReadPlan } from "@reefkv/format/internal/browse"
+import type { KvSnapshot } from "@reefkv/client"
+import type { ReadPlan } from "../format/browse/ReadPlan.ts"
 
 export const readPlan = async <A>(snapshot: KvSnapshot, plan: ReadPlan<A>): Promise<A> => {
   for (let step = plan.next(); ; step = plan.next()) {

@@ -9,11 +9,12 @@
  * again and writes them, so it conflicts with any consumer, sender or other repair that changes them meanwhile. The
  * repair stores no progress: after a crash it starts again, and a healthy row is only read.
  */
-import type { KvSnapshot, Store } from "@reefkv/client/facade"
-import { yieldToEventLoop } from "@reefkv/client/internal"
-import { type Locator, type Message, type QueueKey, queueKeys, queueMsOf, serialOf } from "@reefkv/format/internal"
+import type { KvSnapshot, Store } from "@reefkv/client"
+import { yieldToEventLoop } from "@reefkv/client"
 import type { Background } from "../background/Background.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
+import { queueMsOf } from "../format/lanes.ts"
+import { type Locator, type Message, type QueueKey, queueKeys, serialOf } from "../format/messages.ts"
 import { PageSize } from "../store/PageSize.ts"
 import { claimOf, isLinked, isSame, QueueRows } from "./QueueRows.ts"
 import { innerTransaction, type Messages, type Transact } from "./queue.ts"

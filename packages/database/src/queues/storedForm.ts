@@ -1,15 +1,9 @@
 /** The stored bytes of a queue's keys and values, for code that cannot use a table, such as a reader of damaged rows. */
-import {
-  decodeRow,
-  decodeValue,
-  join,
-  type KeyPart,
-  type Message,
-  packKey,
-  type QueueKey,
-  rowsOf,
-  unpackKey
-} from "@reefkv/format/internal"
+
+import { type KeyPart, packKey, unpackKey } from "../format/key.ts"
+import { decodeRow, join, rowsOf } from "../format/layout.ts"
+import type { Message, QueueKey } from "../format/messages.ts"
+import { decodeValue } from "../format/values.ts"
 import type { Messages } from "./queue.ts"
 
 /** Returns the stored key of a row. `key` can also be the first parts of a key. */

@@ -3,9 +3,10 @@
  * schedules and the messages that wait for a date.
  */
 
-import { msOf, type QueueKey } from "@reefkv/format/internal"
 import { deferredMs } from "../background/Background.ts"
 import type { Collection } from "../collections/definitions/Collection.ts"
+import type { QueueKey } from "../format/messages.ts"
+import { msOf } from "../format/timestamps.ts"
 import type { Alarm } from "../time/Alarm.ts"
 import { clockOffsetOf } from "./clockOffsetOf.ts"
 import { followDates } from "./givenDates.ts"

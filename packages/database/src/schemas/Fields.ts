@@ -1,4 +1,4 @@
-import { kindOf } from "@reefkv/format/internal"
+import { kindOf } from "../format/Copier.ts"
 
 export type Fields = Record<string, unknown>
 

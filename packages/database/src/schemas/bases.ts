@@ -3,7 +3,7 @@
  * stored content. A later write takes those parts from the base. No other state of a read influences what a write stores.
  */
 
-import { copyOf } from "@reefkv/format/internal"
+import { copyOf } from "../format/values.ts"
 import type { Fields } from "./Fields.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { type Container, hasParts, isContainer, outlinesIn, withElements } from "./leaves.ts"

@@ -1,5 +1,5 @@
 /** The basic types that a field can have in the output of a schema. */
-import { eachElement } from "@reefkv/format/internal"
+import { eachElement } from "../format/indexPaths.ts"
 import { type BasicType, basicTypesOf, type Output } from "./Output.ts"
 import type { Schema } from "./Part.ts"
 import { statedOutputsOf } from "./statedOutputs.ts"

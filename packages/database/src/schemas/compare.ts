@@ -1,6 +1,7 @@
 /** Compares values by their content. */
 
-import { copyOf, encodeExactly, isPlainDate } from "@reefkv/format/internal"
+import { isPlainDate } from "../format/encodePlain.ts"
+import { copyOf, encodeExactly } from "../format/values.ts"
 
 // `node:util` is not imported, because an import makes Node load its streams and threads too, which slows down the
 // start.

@@ -5,8 +5,10 @@
  * The program removes a field on purpose if it sets the field to undefined, or removes its parent. An object with another
  * `id`, or of another member of a union, is a different object, so the stored object counts as removed too.
  */
-import { eachElement, shownPath } from "@reefkv/format/internal"
+
 import { CollectionError, type CollectionErrorDetails } from "../errors/errors.ts"
+import { eachElement } from "../format/indexPaths.ts"
+import { shownPath } from "../format/shown.ts"
 import { baseOf } from "./bases.ts"
 import { isUnset } from "./hidden.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"

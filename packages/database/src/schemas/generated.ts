@@ -2,7 +2,7 @@
  * Tells constant values, values from the clock and random values apart. Schema libraries hide their functions, so only
  * the results can tell. A function is random if two calls in the same millisecond give different values.
  */
-import { copyOf } from "@reefkv/format/internal"
+import { copyOf } from "../format/values.ts"
 import { isEqual, orElse } from "./compare.ts"
 import { differenceOf, differencesOf } from "./differenceOf.ts"
 import { andThen } from "./Part.ts"

@@ -1,5 +1,5 @@
 /** Decides from a schema's structure whether it rejects an input that lacks a field, before any transform runs. */
-import { eachElement } from "@reefkv/format/internal"
+import { eachElement } from "../format/indexPaths.ts"
 import type { Part } from "./Part.ts"
 
 const presentKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "null", "object", "array"])

@@ -3,7 +3,7 @@
  * the schema declares. This is deliberately much weaker than a validation. A stored value is an output, which a schema
  * need not accept as input, and programs do work with rows that fail a refinement.
  */
-import { expandsBeyond } from "@reefkv/format/internal"
+import { expandsBeyond } from "../format/expansion.ts"
 import { isEqual } from "./compare.ts"
 import { type BasicType, basicTypeOf, basicTypesOf, type Output, type Outputs } from "./Output.ts"
 import type { Schema } from "./Part.ts"

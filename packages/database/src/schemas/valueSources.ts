@@ -2,7 +2,7 @@
  * Finds the places where a schema can supply a value that its input lacks: its defaults and transforms. A part whose
  * structure cannot be read counts as a transform.
  */
-import { eachElement } from "@reefkv/format/internal"
+import { eachElement } from "../format/indexPaths.ts"
 import { partOf } from "./libraries.ts"
 import { type LazyPart, memoized, type Part, type Schema } from "./Part.ts"
 import { isUnchecked, mayHaveDefaults } from "./parts.ts"

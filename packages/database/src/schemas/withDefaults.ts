@@ -3,7 +3,8 @@
  * taken from the schema. The stored fields are already its output, and must not be transformed again.
  */
 
-import { copyOf, eachElement } from "@reefkv/format/internal"
+import { eachElement } from "../format/indexPaths.ts"
+import { copyOf } from "../format/values.ts"
 import { deepCopyOf } from "./copies.ts"
 import { type Fields, isFields } from "./Fields.ts"
 import { partOf } from "./libraries.ts"

@@ -2,7 +2,9 @@
  * Keeps transforms from adding a parent key to a row that is read. The reference checks see only stored values, so every
  * parent key that a read returns must be stored. What a transform computes in a write is stored, and so is checked.
  */
-import { eachElement, lacksField, stepsOf } from "@reefkv/format/internal"
+
+import { lacksField } from "../format/gaps.ts"
+import { eachElement, stepsOf } from "../format/indexPaths.ts"
 import { isEqual } from "./compare.ts"
 import { andThen, memoized, type Schema } from "./Part.ts"
 import { isOnPath, valueSourcesOf } from "./valueSources.ts"

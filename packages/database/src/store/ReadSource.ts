@@ -2,7 +2,7 @@
  * The source from which a call reads. It is declared outside read.ts, because the published type declarations include
  * it.
  */
-import type { FoundNow, KvSnapshot } from "@reefkv/client/facade"
+import type { FoundNow, KvSnapshot } from "@reefkv/client"
 
 /** Returns the reader for a call: the same transaction or snapshot each time, or a new snapshot for the newest data. */
 export interface ReadSource {

@@ -3,7 +3,7 @@
  * but other calls wait while a store applies one. So steps are large only on an embedded store, whose other calls can
  * be seen from here, and only while the program makes none. The size affects only speed, and never results.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client"
 import { programCalls } from "../calls/programCalls.ts"
 
 const largeRowsMax = 512

@@ -3,9 +3,9 @@
  * cannot notice it. Instead, a transaction must commit before the earliest expiry time among the live rows and counters
  * that it has read. A transaction that misses this limit is retried.
  */
-import type { CommitLimit, KvSnapshot, StoreTransaction } from "@reefkv/client/facade"
-import { later } from "@reefkv/format"
+import type { CommitLimit, KvSnapshot, StoreTransaction } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
+import { later } from "../format/timestamps.ts"
 
 /** A snapshot, a transaction, or a buffer in front of the transaction `inner`. */
 export interface ExpiryReader extends Pick<KvSnapshot, "timestamp">, Pick<StoreTransaction, "isolation"> {

@@ -3,8 +3,9 @@
  * type.
  */
 
-import { counterKey, type KeyPart, keyBytesMax, lockKey, problemOf } from "@reefkv/format"
 import { CollectionError, tooLong } from "../errors/errors.ts"
+import { type KeyPart, problemOf } from "../format/key.ts"
+import { counterKey, keyBytesMax, lockKey } from "../format/layout.ts"
 
 /** Returns the parts of a key. A key with a single part may be given without an array. */
 export const partsOf = (key: ReadonlyArray<KeyPart> | KeyPart): ReadonlyArray<KeyPart> =>

@@ -2,7 +2,7 @@
  * The local clock of this process, used for leases and waits. Stored times come from the cluster's clock instead
  * (`timestamps.ts` of @reefkv/format).
  */
-import { realTimers } from "@reefkv/client/internal"
+import { realTimers } from "@reefkv/client"
 
 export interface Clock {
   /**

@@ -3,7 +3,7 @@
  * within the call, and a transaction buffers its writes, so such work would otherwise let no timer or socket of the
  * program run.
  */
-import { yieldToEventLoop } from "@reefkv/client/internal"
+import { yieldToEventLoop } from "@reefkv/client"
 
 /**
  * The number of rows in one slice. A slice is measured in rows and not in time, so that a simulated run is

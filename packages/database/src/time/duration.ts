@@ -1,9 +1,8 @@
 /** Parses durations such as `"30s"` and `"5m"`. */
 
-import { shown } from "@reefkv/format"
-import { terminalLine } from "@reefkv/wire"
-import { parseDuration, unitMs } from "@reefkv/wire/internal"
+import { parseDuration, terminalLine, unitMs } from "@reefkv/wire"
 import { KvError } from "../errors/errors.ts"
+import { shown } from "../format/shown.ts"
 
 /** A number and its unit: milliseconds, seconds, minutes, hours or days. */
 export type Duration = `${number}${"ms" | "s" | "m" | "h" | "d"}`

@@ -4,8 +4,8 @@
  */
 import { expect, test } from "bun:test"
 import { z } from "zod"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 type Calls = Record<string, (tx) => unknown>
 

@@ -1,5 +1,6 @@
 /** Errors name the program's lines, and slow calls give an event. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import {
   collection,
   connect,
@@ -10,7 +11,6 @@ import {
   queue,
   unchecked
 } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { withCaller } from "../../src/calls/callerStack.ts"
 import { makeWarn } from "../../src/events/events.ts"
 

@@ -1,11 +1,10 @@
 /** Work on many rows is bounded by their bytes, not only by their number. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import type { Kv } from "@reefkv/client"
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { Kv, KvSnapshot } from "@reefkv/client"
+import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { keyvStore } from "../../../reefkv/src/keyv.ts"
-import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const count = 30
 const data = "x".repeat(300_000)

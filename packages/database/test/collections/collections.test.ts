@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { openTarget } from "../../../../tests/product/tikv/openTarget.ts"
 import { CollectionError, collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
-import { openTarget } from "../../../reefkv/test/tikv/openTarget.ts"
 
 const users = collection("users", {
   key: [Number],

@@ -1,9 +1,9 @@
 /** A call that fails after it has committed a part of its work says in `rowsChanged` how many rows that were. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { CollectionError, collection, type Database, KvError, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { keyvStore } from "../../../reefkv/src/keyv.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

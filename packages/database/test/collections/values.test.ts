@@ -2,12 +2,12 @@
 import { afterAll, expect, spyOn, test } from "bun:test"
 import { isDeepStrictEqual } from "node:util"
 import { runInNewContext } from "node:vm"
-import { decodeValue, encodeExactly } from "@reefkv/format"
 import { Encoder } from "cbor-x/encode"
 import * as fc from "fast-check"
 import { z } from "zod"
 import { collection, open, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { warn } from "../../src/events/events.ts"
+import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 const db = await open()
 afterAll(() => db.close())

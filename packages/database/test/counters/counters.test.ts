@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test"
-import { encodeValue } from "@reefkv/format"
+import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { openWritesMax, WriteQueue } from "../../../client/src/facade/WriteQueue.ts"
 import { openStore } from "../../../embedded/src/clients/open.ts"
 import { KvError } from "../../../reefkv/src/index.ts"
-import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { Adder } from "../../src/counters/Adder.ts"
 import { makeDatabase } from "../../src/database/makeDatabase.ts"
+import { encodeValue } from "../../src/format/values.ts"
 import { storedKey } from "../../src/store/storedKey.ts"
 
 test("several processes that count at once, also in transactions, lose no addition", async () => {

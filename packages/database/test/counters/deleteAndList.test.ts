@@ -1,8 +1,9 @@
 /** `deleteCounter`, `deleteCounters` and `counters`. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { counterKey, encodeValue } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import type { Database } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { counterKey } from "../../src/format/layout.ts"
+import { encodeValue } from "../../src/format/values.ts"
 
 const key = ["requests", "ada"]
 

@@ -1,10 +1,11 @@
 /** Counters with a time to live. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { counterKey, later } from "@reefkv/format"
+import { isOnTikv, notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Database, open } from "../../../reefkv/src/index.ts"
 import { advanceClock } from "../../../reefkv/src/testing.ts"
-import { isOnTikv, notOnTikv } from "../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { counterKey } from "../../src/format/layout.ts"
+import { later } from "../../src/format/timestamps.ts"
 
 const key = ["requests", "ada"]
 const ttl = "10s"

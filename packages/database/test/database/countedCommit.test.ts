@@ -1,8 +1,8 @@
 /** A serializable transaction that has counted rows commits in one phase, unless one of them expires before the commit. */
 import { expect, spyOn, test } from "bun:test"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { InProcessLane } from "../../../embedded/src/inProcess/InProcessLane.ts"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const seats = collection("seats", { key: [Number], value: unchecked() })
 const totals = collection("totals", { key: [Number], value: unchecked() })

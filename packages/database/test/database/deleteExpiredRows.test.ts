@@ -1,7 +1,7 @@
 /** `db.deleteExpired`. */
 import { expect, test } from "bun:test"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const define = (name: string) => collection(name, { key: [String], value: unchecked<string>() })
 const [notes, others] = [define("notes"), define("others")]

@@ -1,7 +1,7 @@
 /** A snapshot at a timestamp in the future changes nothing for other readers and writers. */
 import { expect, test } from "bun:test"
-import { later } from "@reefkv/format"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { later } from "../../src/format/timestamps.ts"
 
 test.each([1, 3_000, 59_000, 3_600_000])("a read %d ms ahead hides no later commit", async (aheadMs) => {
   await using world = await virtualStore()

@@ -1,8 +1,8 @@
 /** A loop of awaited reads holds up no commit, and no commit falls between two writes of a task because of such a loop. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { callsPerLoopTick, callsPerQuietLoopTick } from "../../../client/src/facade/CallBudget.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<number>() })
 const work = queue("work", { value: unchecked<string>() })

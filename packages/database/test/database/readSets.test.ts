@@ -1,7 +1,7 @@
 /** A serializable transaction conflicts with the writes inside the bounds of its lists, and with no others. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,9 +1,9 @@
 /** Serializable isolation for collections and counters. The client's own suite covers keys and ranges. */
 import { describe, expect, test } from "bun:test"
+import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { openStore } from "../../../embedded/src/clients/open.ts"
 import { collection, connect, open, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { makeDatabase } from "../../src/database/makeDatabase.ts"
 
 const serializable = { isolation: "serializable" } as const

@@ -1,9 +1,9 @@
 /** A snapshot shows the moment of its call. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { MomentTimestamp } from "../../../network-client/src/txn/reads/ReadTimestamp.ts"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { MomentTimestamp } from "../../../client/src/txn/reads/ReadTimestamp.ts"
 import { collection, KvError, unchecked } from "../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const prices = collection("prices", { key: [String], value: unchecked<number>() })
 

@@ -1,11 +1,11 @@
 /** Which calls of a standby catch up, which force a commit, and which leave the archive alone. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { fillerKey } from "@reefkv/format"
 import { equalBytes } from "@reefkv/wire"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { compoundWriteOf } from "../../src/database/compoundWrite.ts"
 import { catchingUp } from "../../src/database/standby.ts"
+import { fillerKey } from "../../src/format/layout.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<string>() })
 const copies = collection("copies", { key: [Number], value: unchecked<string>() })

@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect } from "effect"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, KvError, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const accounts = collection("accounts", { key: [String], value: unchecked<number>() })
 const never = new Promise<never>(() => {})

@@ -1,7 +1,7 @@
 /** A commit never has only some writes of a task that its function has not awaited, whatever the microtask counts. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const items = collection("items", { key: [Number, Number], value: unchecked<number>() })
 const writesOfTask = 6

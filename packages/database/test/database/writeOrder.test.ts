@@ -1,11 +1,11 @@
 /** The order of writes that a program does not await, and their end at `close`. `judge` covers the rows of collections. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { closeTransactionsMsMax, closeWritesMsMax, startingMax } from "../../../client/src/facade/WriteQueue.ts"
 import { collection, type Database, KvError, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { keyvStore } from "../../../reefkv/src/keyv.ts"
 import driver from "../../../reefkv/src/unstorage.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<number>() })
 const mail = queue("mail", { value: unchecked<string>() })

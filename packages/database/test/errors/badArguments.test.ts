@@ -1,7 +1,7 @@
 /** The error for a bad timestamp, duration or key names the cause. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<{ group: number }>(), index: ["group"] })
 const jobs = queue("jobs", { value: unchecked<string>() })

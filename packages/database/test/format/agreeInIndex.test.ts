@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
-import { agreeInIndex, storedEntriesOf } from "../src/indexEntries.ts"
-import { indexNameOf } from "../src/indexPaths.ts"
-import { packKey } from "../src/key.ts"
+import { agreeInIndex, storedEntriesOf } from "../../src/format/indexEntries.ts"
+import { indexNameOf } from "../../src/format/indexPaths.ts"
+import { packKey } from "../../src/format/key.ts"
 
 const values = () => [
   undefined,

@@ -1,5 +1,5 @@
 import type { createHash } from "node:crypto"
-import type { foldCase } from "../src/foldCase.ts"
+import type { foldCase } from "../../src/format/foldCase.ts"
 
 /** Each code point stands between combining marks, so its combining class counts too. */
 export const hashOfAll = (fold: typeof foldCase, hash: ReturnType<typeof createHash>): string => {

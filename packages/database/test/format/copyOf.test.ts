@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { Unstorable } from "../src/Copier.ts"
-import { copyOf, decodeValue, encodeExactly } from "../src/values.ts"
+import { Unstorable } from "../../src/format/Copier.ts"
+import { copyOf, decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 test("the copy of a date is a new object with the time that a read would return", () => {
   for (const ms of [0, 1, -1, 1_000, -1_000, 2 ** 32 * 1_000, Date.UTC(2027, 0, 1) + 7, Number.NaN]) {

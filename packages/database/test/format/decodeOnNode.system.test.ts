@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { plainBytesMax } from "../src/decodePlain.ts"
+import { plainBytesMax } from "../../src/format/decodePlain.ts"
 
 const run = async (...flags: Array<string>) => {
   const { outputs } = await Bun.build({ entrypoints: [join(import.meta.dir, "decodeOnNode.ts")], target: "node" })

@@ -1,7 +1,7 @@
 /** Decodes many long rows and keeps one short string of each. decodeOnNode.system.test.ts runs it with `--expose-gc`. */
 import { deepStrictEqual } from "node:assert"
-import { firstFieldOf } from "../src/objectShapes.ts"
-import { decodeValue, encodeExactly } from "../src/values.ts"
+import { firstFieldOf } from "../../src/format/objectShapes.ts"
+import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 const rows = 3_000
 const row = { title: "a title that is long enough to be a slice", at: new Date(1_500), body: "x".repeat(20_000) }

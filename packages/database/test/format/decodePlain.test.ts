@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { inspect } from "node:util"
 import { Decoder } from "cbor-x/decode"
 import * as fc from "fast-check"
-import { decodePlain, notPlain, plainBytesMax } from "../src/decodePlain.ts"
-import { decodeValue, encodeExactly } from "../src/values.ts"
+import { decodePlain, notPlain, plainBytesMax } from "../../src/format/decodePlain.ts"
+import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 const fixed = { numRuns: 2_000 }
 const library = new Decoder({ useRecords: false, mapsAsObjects: true, copyBuffers: true })

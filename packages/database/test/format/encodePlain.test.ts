@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { Copier } from "../src/Copier.ts"
-import { encodePlain } from "../src/encodePlain.ts"
-import { decodeValue, encodeExactly, encodeValue } from "../src/values.ts"
+import { Copier } from "../../src/format/Copier.ts"
+import { encodePlain } from "../../src/format/encodePlain.ts"
+import { decodeValue, encodeExactly, encodeValue } from "../../src/format/values.ts"
 
 const edges = [23, 24, 255, 256, 65_535, 65_536, 2 ** 31, 2 ** 32].flatMap((n) => [n, n - 1, -n, -n - 1])
 const leaves = [

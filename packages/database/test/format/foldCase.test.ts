@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { createHash } from "node:crypto"
-import { foldCase } from "../src/foldCase.ts"
+import { foldCase } from "../../src/format/foldCase.ts"
 import { hashOfAll, ofUnicode14 } from "./allFolds.ts"
 
 test("every code point folds as in Unicode 14", () => {

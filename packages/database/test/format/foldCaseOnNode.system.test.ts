@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { hashOfAll, ofUnicode14 } from "./allFolds.ts"
 
 test.skipIf(Bun.which("node") === null)("Node gives the same bytes, also in a Turkish locale", async () => {
-  const source = await Bun.file(join(import.meta.dir, "../src/foldCase.ts")).text()
+  const source = await Bun.file(join(import.meta.dir, "../../src/format/foldCase.ts")).text()
   const input = `${new Bun.Transpiler({ loader: "ts" }).transformSync(source)}
     import { createHash } from "node:crypto"
     console.log((${hashOfAll})(foldCase, createHash("sha256")))`

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { type KeyPart, packAny, packKey, problemOf, unpackAny, unpackKey } from "../src/key.ts"
-import { packShort, unpackShort } from "../src/packShort.ts"
+import { type KeyPart, packAny, packKey, problemOf, unpackAny, unpackKey } from "../../src/format/key.ts"
+import { packShort, unpackShort } from "../../src/format/packShort.ts"
 
 const numbers = fc.double({ noNaN: true }).map((number) => number + 0)
 const strings = fc.string({ unit: "binary" })

@@ -1,8 +1,8 @@
 /** A long field beside an array must not be copied once for each element. */
 import { expect, spyOn, test } from "bun:test"
-import { newEntriesOf, sortKeysOf, storedEntriesOf } from "../src/indexEntries.ts"
-import { indexNameOf } from "../src/indexPaths.ts"
-import { packKey } from "../src/key.ts"
+import { newEntriesOf, sortKeysOf, storedEntriesOf } from "../../src/format/indexEntries.ts"
+import { indexNameOf } from "../../src/format/indexPaths.ts"
+import { packKey } from "../../src/format/key.ts"
 
 const index = { field: indexNameOf(["title", "tags[]"]), isUnique: false }
 const row = { title: "t".repeat(50_000), tags: Array.from({ length: 1_000 }, (_, i) => `tag${i}`) }

@@ -2,9 +2,15 @@ import { expect, spyOn, test } from "bun:test"
 import { inspect } from "node:util"
 import { Decoder } from "cbor-x/decode"
 import * as fc from "fast-check"
-import { decodePlain, longBytesMax, notPlain } from "../src/decodePlain.ts"
-import { alternativesMax, firstFieldOf, shapeFieldsMax, shapeNameBytesMax, shapesMax } from "../src/objectShapes.ts"
-import { decodeValue, decodeValueAt, encodeExactly } from "../src/values.ts"
+import { decodePlain, longBytesMax, notPlain } from "../../src/format/decodePlain.ts"
+import {
+  alternativesMax,
+  firstFieldOf,
+  shapeFieldsMax,
+  shapeNameBytesMax,
+  shapesMax
+} from "../../src/format/objectShapes.ts"
+import { decodeValue, decodeValueAt, encodeExactly } from "../../src/format/values.ts"
 
 const library = new Decoder({ useRecords: false, mapsAsObjects: true, copyBuffers: true })
 const encoded = (value) => new Uint8Array(encodeExactly(value))

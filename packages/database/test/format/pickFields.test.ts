@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { inspect } from "node:util"
 import * as fc from "fast-check"
-import { fieldPickerOf } from "../src/pickFields.ts"
-import { decodeValue, encodeExactly } from "../src/values.ts"
+import { fieldPickerOf } from "../../src/format/pickFields.ts"
+import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 const names = fc.constantFrom("a", "ab", "b", "", "é", "constructor", 'say "x"', "long".repeat(8))
 const leaves = fc.oneof(

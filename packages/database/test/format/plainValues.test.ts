@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { Copier } from "../src/Copier.ts"
-import { decodePlain } from "../src/decodePlain.ts"
-import { encodePlain } from "../src/encodePlain.ts"
-import { encodeValue } from "../src/values.ts"
+import { Copier } from "../../src/format/Copier.ts"
+import { decodePlain } from "../../src/format/decodePlain.ts"
+import { encodePlain } from "../../src/format/encodePlain.ts"
+import { encodeValue } from "../../src/format/values.ts"
 
 test("a plain date gets the bytes of the library", async () => {
   const dates = [...(await fc.sample(fc.date(), { numRuns: 1_000 })), new Date(-1), new Date(1_000), new Date(-1_000)]

@@ -1,7 +1,7 @@
 /** Decodes enough rows for a reader, and counts the attempts to generate code. readersOnNode.system.test.ts runs it. */
 import { deepStrictEqual } from "node:assert"
-import { firstFieldOf, objectsPerReader } from "../src/objectShapes.ts"
-import { decodeValue, encodeExactly } from "../src/values.ts"
+import { firstFieldOf, objectsPerReader } from "../../src/format/objectShapes.ts"
+import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
 let attempts = 0
 globalThis.Function = new Proxy(Function, {

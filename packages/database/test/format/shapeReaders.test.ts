@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { inspect } from "node:util"
 import * as fc from "fast-check"
-import { decodePlain, longBytesMax, notPlain } from "../src/decodePlain.ts"
-import { addReader, firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../src/objectShapes.ts"
-import { encodeExactly } from "../src/values.ts"
+import { decodePlain, longBytesMax, notPlain } from "../../src/format/decodePlain.ts"
+import { addReader, firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../../src/format/objectShapes.ts"
+import { encodeExactly } from "../../src/format/values.ts"
 
 beforeEach(forgetShapes)
 afterEach(forgetShapes)

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { packKey } from "@reefkv/format"
 import { kvrpcpb, services } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import {
   collection,
   type Database,
@@ -12,8 +13,7 @@ import {
   unchecked
 } from "../../../reefkv/src/index.ts"
 import { advanceClock } from "../../../reefkv/src/testing.ts"
-import { notOnTikv } from "../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { packKey } from "../../src/format/key.ts"
 import { readsMax } from "../../src/live/Dependencies.ts"
 import { recentChangesMax } from "../../src/live/Feed.ts"
 import { RangeIndex } from "../../src/live/RangeIndex.ts"

@@ -1,7 +1,7 @@
 /** Locks that leave no key behind. */
 import { expect, test } from "bun:test"
-import { encodeValue } from "@reefkv/format"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { encodeValue } from "../../src/format/values.ts"
 
 const options = { ttl: "1m", deleteOnRelease: true }
 

@@ -1,8 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { decodeValue, encodeValue, lockKey } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Database, KvError, type Lease } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { lockKey } from "../../src/format/layout.ts"
+import { decodeValue, encodeValue } from "../../src/format/values.ts"
 
 let world: VirtualStore
 let store: Kv

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import type { Database } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let one: Database

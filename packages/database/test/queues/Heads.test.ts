@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { laneStep, priorityStep } from "@reefkv/format/internal"
+import { laneStep, priorityStep } from "../../src/format/lanes.ts"
 import { Heads } from "../../src/queues/Heads.ts"
 import { keyAt } from "../../src/queues/keyOrder.ts"
 

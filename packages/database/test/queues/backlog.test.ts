@@ -3,10 +3,10 @@ import { describe, expect, test } from "bun:test"
 import { hostname } from "node:os"
 import { Effect } from "effect"
 import { queueLines } from "../../../ctl/src/queueLines.ts"
-import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { changeQueue } from "../../../process/src/internal/index.ts"
+import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
+import { changeQueue } from "../../../node/src/index.ts"
 // Virtual time would run on while the first change waits for this import.
-import "../../../process/src/queues/openQueueControl.ts"
+import "../../../node/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()

@@ -1,6 +1,8 @@
 /** A message that cannot be read does not stop its queue. */
 import { expect, test } from "bun:test"
-import { encodeValue, join, packKey, rowsOf } from "@reefkv/format/internal"
+import { packKey } from "../../src/format/key.ts"
+import { join, rowsOf } from "../../src/format/layout.ts"
+import { encodeValue } from "../../src/format/values.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, failures, pause, rows, start, world } = jobWorld()

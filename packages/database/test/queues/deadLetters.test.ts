@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { valueLimits } from "@reefkv/format/internal"
+import { valueLimits } from "../../src/format/Copier.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()

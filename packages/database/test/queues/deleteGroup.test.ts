@@ -1,6 +1,7 @@
 /** `discardGroup` and `deleteGroup`. */
 import { expect, test } from "bun:test"
-import { join, packKey, rowsOf } from "@reefkv/format"
+import { packKey } from "../../src/format/key.ts"
+import { join, rowsOf } from "../../src/format/layout.ts"
 import { jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()

@@ -1,8 +1,9 @@
 /** After `db.downgrade` of a queue has succeeded, no message has the newer format, and none gets it again. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { decodeRow, decodeValue, rowsOf, tuplesWith } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Database, queue, UnrecoverableError, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { decodeRow, rowsOf, tuplesWith } from "../../src/format/layout.ts"
+import { decodeValue } from "../../src/format/values.ts"
 
 const mails = queue("mails", { value: unchecked(), migrations: [{ rename: { mail: "email" } }] })
 let world: VirtualStore

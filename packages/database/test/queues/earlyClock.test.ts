@@ -1,7 +1,7 @@
 /** Fake timers begin at 0 by default, and stand still. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { startMs, type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { startMs, type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const work = queue("work", { value: unchecked<string>() })
 

@@ -1,14 +1,15 @@
 /** Retries and held groups in the status, and the remedies for them: cancelling one message and purging one group. */
 import { describe, expect, test } from "bun:test"
-import { laneOf, queueKeys } from "@reefkv/format/internal"
-import { findFailures } from "@reefkv/format/internal/browse"
 import { Effect } from "effect"
 import { needsLook, queueLines } from "../../../ctl/src/queueLines.ts"
-import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { changeQueue } from "../../../process/src/internal/index.ts"
+import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
+import { changeQueue } from "../../../node/src/index.ts"
+import { findFailures } from "../../src/format/browse/queueFailures.ts"
+import { laneOf } from "../../src/format/lanes.ts"
+import { queueKeys } from "../../src/format/messages.ts"
 import { readPlan } from "../../src/queues/readPlan.ts"
 // Virtual time would run on while the first change waits for this import.
-import "../../../process/src/queues/openQueueControl.ts"
+import "../../../node/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { nowMs, pause, rows, start, world } = jobWorld()

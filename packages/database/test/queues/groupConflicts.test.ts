@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { laneOf } from "@reefkv/format/internal"
+import { laneOf } from "../../src/format/lanes.ts"
 import { groupNamesMax, rememberGroup } from "../../src/queues/groupNames.ts"
 import { jobWorld, work } from "./jobWorld.ts"
 

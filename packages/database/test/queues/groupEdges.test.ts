@@ -1,7 +1,7 @@
 /** Groups beside slow senders, newer programs, purges and lost slots. */
 import { expect, test } from "bun:test"
-import { queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
+import { queueKeys } from "../../src/format/messages.ts"
 import { jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, pause, start, world } = jobWorld()

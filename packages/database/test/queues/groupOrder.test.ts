@@ -1,8 +1,9 @@
 /** The order of the messages of a group. */
 import { expect, test } from "bun:test"
-import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { z } from "zod"
 import { queue } from "../../../reefkv/src/index.ts"
+import { laneOf } from "../../src/format/lanes.ts"
+import { queueKeys } from "../../src/format/messages.ts"
 import { jobWorld, never, work } from "./jobWorld.ts"
 
 const { pause, rows, start, world } = jobWorld()

@@ -1,7 +1,8 @@
 /** The senders of one group delay no other group, whatever brings a message into that group. */
 import { expect, test } from "bun:test"
-import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
+import { laneOf } from "../../src/format/lanes.ts"
+import { queueKeys } from "../../src/format/messages.ts"
 import { jobWorld, never, work } from "./jobWorld.ts"
 
 const { events, nowMs, pause, start, world } = jobWorld()

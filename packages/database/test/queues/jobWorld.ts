@@ -1,8 +1,8 @@
 /** Processes that share one store on virtual time, for the tests of jobs. */
 import { afterEach, beforeEach, expect } from "bun:test"
-import { msOf } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type DatabaseEvent, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { msOf } from "../../src/format/timestamps.ts"
 
 export const work = queue("work", { value: unchecked<string>() })
 export const never = () => new Promise<never>(() => {})

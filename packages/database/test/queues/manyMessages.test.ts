@@ -1,6 +1,6 @@
 /** Queues with many groups, or with many delayed messages. */
 import { expect, test } from "bun:test"
-import { laneOf } from "@reefkv/format/internal"
+import { laneOf } from "../../src/format/lanes.ts"
 import { jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { pause, rows, start } = jobWorld()

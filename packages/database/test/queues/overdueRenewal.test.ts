@@ -1,8 +1,8 @@
 /** A renewal can outlast its timeout while it finds out whether it has committed. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 const work = queue("work", { value: unchecked<string>() })
 

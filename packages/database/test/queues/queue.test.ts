@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import type { Kv } from "@reefkv/client"
-import type { KvTransaction } from "@reefkv/client/facade"
-import { msOf, unpackKey } from "@reefkv/format"
+import type { Kv, KvTransaction } from "@reefkv/client"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { unpackKey } from "../../src/format/key.ts"
+import { msOf } from "../../src/format/timestamps.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
 const sent = collection("sent", { key: [String], value: unchecked<number>() })

@@ -1,8 +1,8 @@
 /** Orders and promises that hold although another call, or a fault, comes between the steps of a consumer. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type DatabaseTransaction, KvError, queue } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { FinishedJobs } from "../../src/queues/FinishedJobs.ts"
 import { Rivals } from "../../src/queues/Rivals.ts"
 import { none, work } from "./jobWorld.ts"

@@ -1,7 +1,7 @@
 /** A consumer of 0.3 moved and deleted a message, copied its fields, and knew no other rows. These tests write as it did. */
 import { expect, test } from "bun:test"
-import { queueKeys, serialOf } from "@reefkv/format/internal"
 import { readShape, updateShape } from "../../src/collections/shapes/storedShape.ts"
+import { queueKeys, serialOf } from "../../src/format/messages.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { failures, nowMs, pause, rows, start, world } = jobWorld()

@@ -1,7 +1,8 @@
 /** Which message a consumer takes next, and what that costs. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { laneOf, queueKeys } from "@reefkv/format/internal"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
+import { laneOf } from "../../src/format/lanes.ts"
+import { queueKeys } from "../../src/format/messages.ts"
 import { aborted, jobWorld, never, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()

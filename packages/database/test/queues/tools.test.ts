@@ -1,11 +1,11 @@
 /** What `ctl` and the dashboard read of queues, and how they change them. */
 import { expect, test } from "bun:test"
-import { overviewOfQueues } from "@reefkv/format/internal/browse"
 import { Effect, Stream } from "effect"
-import { collectionsOver } from "../../../process/src/dashboard/collections.ts"
-import { changeQueue } from "../../../process/src/internal/index.ts"
+import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
+import { changeQueue } from "../../../node/src/index.ts"
+import { overviewOfQueues } from "../../src/format/browse/queueStatus.ts"
 // Virtual time would run on while the first change waits for this import.
-import "../../../process/src/queues/openQueueControl.ts"
+import "../../../node/src/queues/openQueueControl.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 

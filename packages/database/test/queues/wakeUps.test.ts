@@ -1,7 +1,7 @@
 /** Consumers and locks wake on a commit itself. On TiKV the tests run without any resolved timestamp. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 beforeEach(async () => {

@@ -1,11 +1,11 @@
 import { expect, test } from "bun:test"
-import { eachElement } from "@reefkv/format/internal"
 import { type } from "arktype"
 import { Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
+import { eachElement } from "../../src/format/indexPaths.ts"
 import { basicTypesAt } from "../../src/schemas/basicTypesAt.ts"
 
 const zodLike = (z) =>

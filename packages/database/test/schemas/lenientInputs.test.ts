@@ -6,8 +6,8 @@ import * as v from "valibot"
 import { z } from "zod"
 import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
+import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection } from "../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { typeMismatchesIn } from "../../src/schemas/typeMismatches.ts"
 
 let runs = 0

@@ -1,12 +1,12 @@
 /** A fast path can decline a part of a read. The answer must be complete all the same. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
-import type { Entry } from "@reefkv/client/facade"
-import { makeKv } from "@reefkv/client/internal"
-import { STORE_FEATURES } from "@reefkv/wire/internal"
+import type { Entry } from "@reefkv/client"
+import { makeKv } from "@reefkv/client"
+import { STORE_FEATURES } from "@reefkv/wire"
 import { Effect } from "effect"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { makeClients } from "../../../client/src/clients/makeClients.ts"
 import { clientsOfPart, formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { entryPages, read } from "../../src/store/read.ts"
 
 const bytes = (text: string) => new TextEncoder().encode(text)

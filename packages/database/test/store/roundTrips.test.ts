@@ -1,13 +1,12 @@
 /** The requests of a client whose store, in another process, can take timestamps. `ts` asks the scheduler for one. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { kvrpcpb } from "@reefkv/wire"
-import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
+import { makeKv } from "@reefkv/client"
+import { kvrpcpb, STORE_FEATURES, StoreFeature } from "@reefkv/wire"
 import { Effect } from "effect"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { makeClients } from "../../../client/src/clients/makeClients.ts"
 import { formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { makeClients } from "../../../network-client/src/clients/makeClients.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { makeDatabase } from "../../src/database/makeDatabase.ts"
 
 const of08 = StoreFeature.read | StoreFeature.timestamp

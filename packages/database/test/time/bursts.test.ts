@@ -1,8 +1,8 @@
 /** Work on many rows is divided into turns of the event loop, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { WriteBuffer } from "../../../network-client/src/txn/buffer/WriteBuffer.ts"
+import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
+import { WriteBuffer } from "../../../client/src/txn/buffer/WriteBuffer.ts"
 import { collection, type Database, unchecked } from "../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../reefkv/test/virtualStore.ts"
 import { rowsPerYield } from "../../src/time/TimeSlices.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<{ n: number }>() })

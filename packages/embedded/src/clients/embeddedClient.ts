@@ -10,9 +10,8 @@ import {
   planOfOption,
   settingsOf,
   unsetOption
-} from "@reefkv/network-client/internal"
-import { shown } from "@reefkv/wire/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
+} from "@reefkv/client"
+import { Memory, shown } from "@reefkv/wire"
 import { Effect, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
 import { changeFiles } from "../directory/fileErrors.ts"

@@ -1,27 +1,24 @@
 /** Opens an embedded store, with promises or as a layer of Effect. */
 
 import { resolve } from "node:path"
-import type { Kv } from "@reefkv/client"
-import type { Store } from "@reefkv/client/facade"
+import type { Kv, Store } from "@reefkv/client"
 import {
   checkOptions,
   checkSurplus,
   clientOptionNames,
-  makeKv,
-  namesOf,
-  openClients,
-  type StoreClients,
-  withOrderedWrites,
-  wrongOptions
-} from "@reefkv/client/internal"
-import {
   contextOf,
   invalidArgument,
   type KvError,
+  makeKv,
+  namesOf,
+  openClients,
   type RawClient,
-  type TxnClient
-} from "@reefkv/network-client/internal"
-import { shownType } from "@reefkv/wire/internal"
+  type StoreClients,
+  type TxnClient,
+  withOrderedWrites,
+  wrongOptions
+} from "@reefkv/client"
+import { shownType } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import { type EmbeddedOptions, type EmbeddedStore, makeEmbeddedClient } from "./embeddedClient.ts"
 

@@ -2,6 +2,8 @@
  * Verifies, copies and compares the whole contents of an engine and its Raft log. It uses only their interfaces, and
  * works in bounded batches.
  */
+
+import { KvError } from "@reefkv/client"
 import { peekIdent, readStoredStore } from "@reefkv/core"
 import {
   allFamilies,
@@ -12,10 +14,9 @@ import {
   type GroupLog,
   type LogEntry,
   type RaftLogService,
+  verifyRows,
   WriteBatch
 } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
-import { KvError } from "@reefkv/network-client/internal"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -9,7 +9,7 @@
  */
 import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
-import { type ConversionMark, readMarkerFile } from "@reefkv/engine/internal"
+import { type ConversionMark, readMarkerFile } from "@reefkv/engine"
 import { namesInPart, nodeMark, PARTS, replacedFolder } from "../directory/engines.ts"
 import { hasStage } from "../directory/staging.ts"
 

@@ -1,11 +1,21 @@
 /** Opens the engines of a conversion. They are closed, and their locks released, with the scope. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { Engine, EngineError, type EngineFactory, RaftLog, rejoinAdvice } from "@reefkv/engine"
-import { adviceForEngine, assumeMarker, isCorruption, isEngineKind, withOnlyCopyAdvice } from "@reefkv/engine/internal"
-import { peekSqlite, SqliteEngine } from "@reefkv/engine-sqlite/internal/embedded"
-import { lockForReading } from "@reefkv/engine-sqlite/internal/salvage"
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError } from "@reefkv/client"
+import {
+  adviceForEngine,
+  assumeMarker,
+  Engine,
+  EngineError,
+  type EngineFactory,
+  isCorruption,
+  isEngineKind,
+  RaftLog,
+  rejoinAdvice,
+  withOnlyCopyAdvice
+} from "@reefkv/engine"
+import { lockForReading } from "@reefkv/engine-sqlite"
+import { peekSqlite, SqliteEngine } from "@reefkv/engine-sqlite/embedded"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { messageOf } from "../engines/customLayer.ts"

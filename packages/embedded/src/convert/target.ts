@@ -23,8 +23,8 @@ import {
   syncFile,
   withoutOthers,
   writeWholeFile
-} from "@reefkv/disk/internal"
-import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine/internal"
+} from "@reefkv/base"
+import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine"
 import { namesInPart } from "../directory/engines.ts"
 import { verifyFileCopy } from "../directory/verifyFileCopy.ts"
 

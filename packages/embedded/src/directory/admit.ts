@@ -1,8 +1,8 @@
 /** Decides whether a directory can be opened, and how, before any of its files is changed. */
-import { peekIdent } from "@reefkv/core"
-import { readEngine } from "@reefkv/core/internal"
+
+import type { KvError } from "@reefkv/client"
+import { peekIdent, readEngine } from "@reefkv/core"
 import type { EngineError } from "@reefkv/engine"
-import type { KvError } from "@reefkv/network-client/internal"
 import { admitScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
 import { type EngineLayers, nodeRefusal } from "./engines.ts"

@@ -1,9 +1,9 @@
 /** The option `mustExist`. The check takes no lock and opens no engine, because both create files. */
 import { statSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { codeOf } from "@reefkv/disk/internal"
-import { invalidArgument, type KvError } from "@reefkv/network-client/internal"
-import { shown } from "@reefkv/wire/internal"
+import { codeOf } from "@reefkv/base"
+import { invalidArgument, type KvError } from "@reefkv/client"
+import { shown } from "@reefkv/wire"
 import { Effect } from "effect"
 import { cannotOpen } from "./fileErrors.ts"
 

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import type { FileCheck } from "@reefkv/core/internal"
-import { mayBeFailedRead, writeWholeFile } from "@reefkv/disk/internal"
+import { mayBeFailedRead, writeWholeFile } from "@reefkv/base"
+import type { FileCheck } from "@reefkv/core"
 
 const pathIn = (directory: string): string => join(directory, "scheduler", "damage.txt")
 

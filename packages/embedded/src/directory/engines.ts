@@ -10,18 +10,19 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
+import { codeOf, ensureFolder, isBehindBrokenLink, makeDirectory, refuseForeignLinks, vanishedText } from "@reefkv/base"
+import { invalidArgument, KvError } from "@reefkv/client"
 import {
-  codeOf,
-  ensureFolder,
-  isBehindBrokenLink,
-  makeDirectory,
-  refuseForeignLinks,
-  vanishedText
-} from "@reefkv/disk/internal"
-import { type Engine, type EngineError, type EngineFactory, emptyPeek, type Peek, type RaftLog } from "@reefkv/engine"
-import { conversionProblem, type EngineKind } from "@reefkv/engine/internal"
-import { invalidArgument, KvError } from "@reefkv/network-client/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
+  conversionProblem,
+  type Engine,
+  type EngineError,
+  type EngineFactory,
+  type EngineKind,
+  emptyPeek,
+  type Peek,
+  type RaftLog
+} from "@reefkv/engine"
+import { Memory } from "@reefkv/wire"
 import { Effect, type Layer, type Scope } from "effect"
 import { builtIn } from "../engines/builtIn.ts"
 import { cannotOpen } from "./fileErrors.ts"

@@ -1,5 +1,5 @@
-import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
-import { messageOf } from "@reefkv/wire/internal"
+import { KvError, type KvErrorCode } from "@reefkv/client"
+import { messageOf } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /** The error of an `open` that will fail again until the user changes something. */

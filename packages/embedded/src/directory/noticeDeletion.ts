@@ -3,7 +3,7 @@
  * file, so every write would succeed, and then be lost when the process exits.
  */
 import type { EngineService } from "@reefkv/engine"
-import { Idleness } from "@reefkv/engine/internal"
+import { Idleness } from "@reefkv/engine"
 import { Effect } from "effect"
 
 /** The interval of the check. Writes can still succeed for this long after the deletion. */

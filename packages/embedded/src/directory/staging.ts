@@ -17,9 +17,9 @@ import {
   renameFile,
   syncDirectory,
   syncFile
-} from "@reefkv/disk/internal"
+} from "@reefkv/base"
+import type { KvError } from "@reefkv/client"
 import { EngineError } from "@reefkv/engine"
-import type { KvError } from "@reefkv/network-client/internal"
 import { Effect, type Scope } from "effect"
 import { load } from "../engines/builtIn.ts"
 import { checkDirectory, namesInPart, PARTS, restoredFolder, restoringFolder } from "./engines.ts"
@@ -97,7 +97,7 @@ const finishMoves = (directory: string): void => {
  */
 export const lockForRestore = Effect.fnUntraced(function* (directory: string, onWait: () => void) {
   yield* onFiles(directory, () => refuseForeignLinks(directory, (name) => name === lockName))
-  const { takeLock } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
+  const { takeLock } = yield* load(() => import("@reefkv/engine-sqlite"))
   const attempt = onFiles(directory, () => {
     try {
       return takeLock(join(directory, lockName))

@@ -1,7 +1,8 @@
 /** The table of built-in engines. Each engine is imported on first use, so an in-memory store does not need SQLite. */
+
+import { KvError } from "@reefkv/client"
+import type { EngineKind } from "@reefkv/engine"
 import { type EngineFactory, runtimeProblem } from "@reefkv/engine"
-import type { EngineKind } from "@reefkv/engine/internal"
-import { KvError } from "@reefkv/network-client/internal"
 import { Context, Effect } from "effect"
 
 /**
@@ -36,7 +37,7 @@ export const loadNative = <A>(module: () => Promise<A>): Effect.Effect<A, KvErro
   })
 
 export const builtIn = {
-  sqlite: loadNative(() => import("@reefkv/engine-sqlite/internal/embedded")),
+  sqlite: loadNative(() => import("@reefkv/engine-sqlite/embedded")),
   rocksdb: loadNative(() => import("@reefkv/engine-rocksdb")),
   memory: Effect.gen(function* () {
     return (yield* LoadedMemoryEngine) ?? (yield* load(() => import("@reefkv/engine-memory")))

@@ -12,20 +12,20 @@
  */
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { ensureFolder, makeDirectory, refuseForeignLinks, syncDirectory } from "@reefkv/disk/internal"
+import { ensureFolder, makeDirectory, refuseForeignLinks, syncDirectory } from "@reefkv/base"
 import {
   checkDirectoryMarker,
   Engine,
   EngineError,
   type EngineFactory,
   emptyPeek,
+  peekOfView,
   readDirectoryMarker,
   rejoinAdvice,
   type StoreFiles,
   writeDirectoryMarker
 } from "@reefkv/engine"
-import { peekOfView } from "@reefkv/engine/internal"
-import { peekSqlite, SqliteRaftLog, sharesOf, takeMarkedLock } from "@reefkv/engine-sqlite/internal/embedded"
+import { peekSqlite, SqliteRaftLog, sharesOf, takeMarkedLock } from "@reefkv/engine-sqlite/embedded"
 import { Context, Effect, Layer } from "effect"
 import { asEngineErrors, type CustomFactory, openCustom } from "./customLayer.ts"
 

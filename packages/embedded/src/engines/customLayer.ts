@@ -5,10 +5,12 @@ import {
   Engine,
   EngineError,
   type EngineFactory,
+  errorForEngine,
   type RaftLog,
-  type StoreFiles
+  reportFailedSync,
+  type StoreFiles,
+  type Syncing
 } from "@reefkv/engine"
-import { errorForEngine, reportFailedSync, type Syncing } from "@reefkv/engine/internal"
 import { Context, Effect, Layer, Predicate, type Scope } from "effect"
 
 export type CustomFactory = EngineFactory | DataEngineFactory

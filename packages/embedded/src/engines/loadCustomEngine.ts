@@ -2,11 +2,10 @@
  * Imports and validates an engine that is not built in. The engine may use its own copy of this package, so it is
  * validated by its shape instead of `instanceof`.
  */
+
+import { invalidArgument, KvError } from "@reefkv/client"
 import type { EngineFactory, StoreFiles } from "@reefkv/engine"
-import { engineKinds, isEngineKind, openPlainEngine } from "@reefkv/engine/internal"
-import { findEngine } from "@reefkv/engine/internal/findEngine"
-import { isDefinedEngine } from "@reefkv/engine/internal/plain"
-import { invalidArgument, KvError } from "@reefkv/network-client/internal"
+import { engineKinds, findEngine, isDefinedEngine, isEngineKind, openPlainEngine } from "@reefkv/engine"
 import { Effect, Predicate } from "effect"
 import { builtIn, loadNative } from "./builtIn.ts"
 import { type CustomFactory, inMemory, messageOf } from "./customLayer.ts"

@@ -3,9 +3,9 @@
  * code, so the choice must come from local configuration. The `kind` in a directory's marker is only compared with that
  * choice, and never imported.
  */
-import { EngineError, type EngineFactory, readDirectoryMarker } from "@reefkv/engine"
-import { isEngineKind } from "@reefkv/engine/internal"
-import { KvError } from "@reefkv/network-client/internal"
+
+import { KvError } from "@reefkv/client"
+import { EngineError, type EngineFactory, isEngineKind, readDirectoryMarker } from "@reefkv/engine"
 import { Effect } from "effect"
 import { builtIn, load } from "./builtIn.ts"
 

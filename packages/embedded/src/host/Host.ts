@@ -7,24 +7,30 @@
  */
 
 import { join } from "node:path"
-import { SchedulerClient, StoreEvents, type StoreStartError, TransportError, type TransportService } from "@reefkv/core"
-import { isWhollyReadable, WriteWait } from "@reefkv/core/internal"
-import { vanishedAdvice } from "@reefkv/disk/internal"
-import { Engine, EngineError, type EngineFactory, RaftLog } from "@reefkv/engine"
-import { type EngineKind, Idleness } from "@reefkv/engine/internal"
-import { KvError } from "@reefkv/network-client/internal"
+import { vanishedAdvice } from "@reefkv/base"
+import { KvError } from "@reefkv/client"
 import {
+  isWhollyReadable,
+  SchedulerClient,
+  StoreEvents,
+  type StoreStartError,
+  TransportError,
+  type TransportService,
+  WriteWait
+} from "@reefkv/core"
+import { Engine, EngineError, type EngineFactory, type EngineKind, Idleness, RaftLog } from "@reefkv/engine"
+import {
+  IsVolatile,
   MachineTime,
   makeEmbeddedTime,
   makeSingleStoreScheduler,
   type SchedulerError,
-  type SingleStoreScheduler
+  type SingleStoreScheduler,
+  watchRecords
 } from "@reefkv/scheduler"
-import { IsVolatile, watchRecords } from "@reefkv/scheduler/internal"
-import { assembleStore, type Storage } from "@reefkv/storage"
-import { ClientOutage } from "@reefkv/storage/internal"
+import { assembleStore, ClientOutage, type Storage } from "@reefkv/storage"
+import type { BackupAnswer, BackupRequest } from "@reefkv/wire"
 import { metapb, pdpb, type StoreId } from "@reefkv/wire"
-import type { BackupAnswer, BackupRequest } from "@reefkv/wire/internal/backupReport"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
 import { type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"

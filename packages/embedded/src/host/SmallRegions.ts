@@ -5,8 +5,7 @@
  */
 
 import type { RegionStatus, RouterService } from "@reefkv/core"
-import { defaultSchedulerConfig as config } from "@reefkv/scheduler"
-import { fitIntoOneRegion, type SplitLimits } from "@reefkv/scheduler/internal"
+import { defaultSchedulerConfig as config, fitIntoOneRegion, type SplitLimits } from "@reefkv/scheduler"
 import { type ApiVersion, epochOf, mapKey, whyNotMergeable } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -6,12 +6,12 @@
  */
 
 import { join } from "node:path"
-import type { LoadedFamilies } from "@reefkv/engine-sqlite/internal"
-import { KvError } from "@reefkv/network-client/internal"
+import { KvError } from "@reefkv/client"
+import type { LoadedFamilies } from "@reefkv/engine-sqlite"
 import { MachineTime, makeSingleStoreScheduler } from "@reefkv/scheduler"
-import { LoadedRows } from "@reefkv/storage/internal"
+import { LoadedRows } from "@reefkv/storage"
 import type { Item, pdpb } from "@reefkv/wire"
-import { Memory } from "@reefkv/wire/internal/memory"
+import { Memory } from "@reefkv/wire"
 import { Effect, Exit, Layer } from "effect"
 import { engineLayers } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
@@ -29,7 +29,7 @@ export const openLoader = Effect.fnUntraced(function* (directory: string, earlie
       new KvError({ reason: "refused", message: `${problem}: ${cause.message}`, cause })
   )
   const engines = yield* engineLayers("sqlite", directory)
-  const { BulkLoad } = yield* load(() => import("@reefkv/engine-sqlite/internal"))
+  const { BulkLoad } = yield* load(() => import("@reefkv/engine-sqlite"))
   const { cacheBytes } = yield* Memory
   const file = yield* Effect.acquireRelease(
     changeFiles(problem, () => new BulkLoad(join(directory, "store"), cacheBytes)),

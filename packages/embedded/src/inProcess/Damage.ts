@@ -3,13 +3,20 @@
  * at once with the reason. Otherwise the client would retry until its timeout.
  */
 
-import type { StoreEvent } from "@reefkv/core"
-import type { FileCheck } from "@reefkv/core/internal"
-import { type EngineError, type EngineService, rejoinAdvice } from "@reefkv/engine"
-import { adviceForEngine, asOnlyCopy, verifyRows, withFinalAdvice, withOnlyCopyAdvice } from "@reefkv/engine/internal"
-import { KvError, type KvErrorCode } from "@reefkv/network-client/internal"
+import { KvError, type KvErrorCode } from "@reefkv/client"
+import type { FileCheck, StoreEvent } from "@reefkv/core"
+import {
+  adviceForEngine,
+  asOnlyCopy,
+  type EngineError,
+  type EngineService,
+  rejoinAdvice,
+  verifyRows,
+  withFinalAdvice,
+  withOnlyCopyAdvice
+} from "@reefkv/engine"
 import type { RegionId } from "@reefkv/wire"
-import { DATA_DAMAGED } from "@reefkv/wire/internal"
+import { DATA_DAMAGED } from "@reefkv/wire"
 import { Effect, Fiber, type Scope } from "effect"
 import { checksToClearNote, deleteDamageNote, writeDamageNote } from "../directory/damageNote.ts"
 

@@ -4,11 +4,10 @@
  * out before any of them is answered.
  */
 
-import type { BatchedRequest, Lane, Ticket } from "@reefkv/network-client/internal"
+import type { BatchedRequest, Lane, Ticket } from "@reefkv/client"
 import type { BatchReply, Done, Storage } from "@reefkv/storage"
-import { requestBytes } from "@reefkv/wire"
-import { STORE_FEATURES } from "@reefkv/wire/internal"
-import type { Reservation } from "@reefkv/wire/internal/replies"
+import type { Reservation } from "@reefkv/wire"
+import { requestBytes, STORE_FEATURES } from "@reefkv/wire"
 
 /**
  * Passes no deadline to the store, which then uses its own request timeout. The dispatcher enforces the caller's

@@ -2,11 +2,11 @@
  * The scheduler client of an embedded store. It looks regions up in the store instead of the scheduler, because the
  * store has all regions, and learns of a split first.
  */
+
+import { KvError, type PdClient, type RegionInfo } from "@reefkv/client"
 import type { RegionStatus, RouterService } from "@reefkv/core"
-import { KvError, type PdClient, type RegionInfo } from "@reefkv/network-client/internal"
 import type { SingleStoreScheduler } from "@reefkv/scheduler"
-import { findPeerById, metapb, rangesOverlap, type StoreId } from "@reefkv/wire"
-import { RELEASE } from "@reefkv/wire/internal"
+import { findPeerById, metapb, RELEASE, rangesOverlap, type StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Damage } from "./Damage.ts"
 

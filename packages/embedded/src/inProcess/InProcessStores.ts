@@ -2,10 +2,10 @@
  * Connects the client's dispatcher with the embedded store: requests are passed to the storage commands directly,
  * without a socket, a codec or an event-loop tick.
  */
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import type { OpenFeed, StoreCall, StoreConnection, Stores } from "@reefkv/network-client/internal"
-import { commandOf, type Storage } from "@reefkv/storage"
-import { kvRead } from "@reefkv/storage/internal"
+
+import type { OpenFeed, StoreCall, StoreConnection, Stores } from "@reefkv/client"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
+import { commandOf, kvRead, type Storage } from "@reefkv/storage"
 import type { kvrpcpb, StoreId } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Damage } from "./Damage.ts"

@@ -10,7 +10,7 @@ import {
   type PdClient,
   plainForm,
   type Stores
-} from "@reefkv/network-client/internal"
+} from "@reefkv/client"
 import { Effect, type Scope } from "effect"
 import type { EmbeddedVersion } from "../directory/admit.ts"
 

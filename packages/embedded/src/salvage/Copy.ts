@@ -4,8 +4,8 @@
  * delete a placeholder. `finish` reports the remaining placeholders as losses.
  */
 import type { ColumnFamily, KeyRange, WriteOp } from "@reefkv/engine"
-import type { Finding, LoadedFamilies, Mismatch } from "@reefkv/engine-sqlite/internal/salvage"
-import { decodeStoredLock, decodeWrite, encodeLock, encodeWrite, isChange } from "@reefkv/storage/internal"
+import type { Finding, LoadedFamilies, Mismatch } from "@reefkv/engine-sqlite"
+import { decodeStoredLock, decodeWrite, encodeLock, encodeWrite, isChange } from "@reefkv/storage"
 import {
   type ApiVersion,
   appendTimestamp,
@@ -19,6 +19,7 @@ import {
   encodeRawValue,
   encodeVersionedKey,
   equalBytes,
+  firstKeyFrom,
   isMemcomparable,
   KEYSPACE_ID_DEFAULT,
   type KeyMode,
@@ -31,7 +32,6 @@ import {
   prefixEnd,
   timestampOf
 } from "@reefkv/wire"
-import { firstKeyFrom } from "@reefkv/wire/internal"
 import { isVersioned } from "./Source.ts"
 
 /**

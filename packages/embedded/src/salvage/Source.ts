@@ -1,9 +1,10 @@
 /** Finds, locks and opens the stores of a damaged directory. Nothing here writes to it. */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { basename, join } from "node:path"
-import { readStoreIdent, replayAlone } from "@reefkv/core/internal/salvage"
+import { KvError } from "@reefkv/client"
+import { readStoreIdent, replayAlone } from "@reefkv/core"
 import type { ColumnFamily, WriteOp } from "@reefkv/engine"
-import { readMarkerFile } from "@reefkv/engine/internal"
+import { readMarkerFile } from "@reefkv/engine"
 import {
   lockForReading,
   lockMarkerForReading,
@@ -13,8 +14,7 @@ import {
   readOps,
   sqliteRemains,
   wasLeftOpen
-} from "@reefkv/engine-sqlite/internal/salvage"
-import { KvError } from "@reefkv/network-client/internal"
+} from "@reefkv/engine-sqlite"
 import { type ApiVersion, EMPTY, isMemcomparable, keyInRange, keyModeOf, mapKey, TIMESTAMP_BYTES } from "@reefkv/wire"
 import { Effect } from "effect"
 import { nodeMark, replacedFolder } from "../directory/engines.ts"
@@ -116,7 +116,7 @@ const openRemains = Effect.fnUntraced(function* (folder: string) {
   }
   const close = (remains: Remains) => remains.close()
   if (!isRocksdb(folder)) return yield* holding(() => sqliteRemains(folder), close)
-  const { loadBinding, rocksdbRemains } = yield* load(() => import("@reefkv/engine-rocksdb/internal/salvage"))
+  const { loadBinding, rocksdbRemains } = yield* load(() => import("@reefkv/engine-rocksdb"))
   const binding = yield* Effect.mapError(loadBinding(), ({ message }) => refusal(message))
   return yield* holding(() => rocksdbRemains(binding, folder), close)
 })

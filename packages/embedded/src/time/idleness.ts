@@ -1,8 +1,9 @@
 /**
  * Slows down and aligns the periodic timers of a store without writes, because each wake-up costs the process CPU time.
  */
-import type { IdlenessService } from "@reefkv/engine/internal"
-import { monotonicMs } from "@reefkv/network-client/internal"
+
+import { monotonicMs } from "@reefkv/client"
+import type { IdlenessService } from "@reefkv/engine"
 import { type Clock, Effect, Latch } from "effect"
 
 /**

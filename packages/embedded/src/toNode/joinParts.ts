@@ -10,10 +10,9 @@
  */
 import { existsSync, renameSync, rmSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/disk/internal"
-import { Engine, type EngineFactory } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
-import { KvError, type RawClientService } from "@reefkv/network-client/internal"
+import { ensureFolder, makeDirectory, syncDirectory } from "@reefkv/base"
+import { KvError, type RawClientService } from "@reefkv/client"
+import { Engine, type EngineFactory, verifyRows } from "@reefkv/engine"
 import { EMPTY, type KeyRange } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { replacedFolder } from "../directory/engines.ts"

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import type { DataEngineFactory, EngineFactory } from "@reefkv/engine"
-import { findEngine } from "@reefkv/engine/internal/findEngine"
+import { findEngine } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { makeSqliteEngine, engineFactory as sqlite } from "@reefkv/engine-sqlite"
 import { Effect, Layer, type Scope } from "effect"

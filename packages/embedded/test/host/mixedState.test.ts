@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { kvRead } from "@reefkv/storage/internal"
+import { kvRead } from "@reefkv/storage"
 import { MixedState } from "../../src/host/MixedState.ts"
 
 /** Returns the timestamp at which the store runs each read, or undefined if the read does not reach it. */

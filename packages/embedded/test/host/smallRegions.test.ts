@@ -6,8 +6,8 @@ import { defaultStoreConfig } from "@reefkv/core"
 import { defaultSchedulerConfig } from "@reefkv/scheduler"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { makeEmbeddedClient } from "../../src/clients/embeddedClient.ts"
 import { regionScale } from "../../src/host/regionSizes.ts"
-import { makeEmbeddedClient } from "../../src/internal/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-merge-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))

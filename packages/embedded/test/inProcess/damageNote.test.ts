@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { restartAdvice, unreadableRange } from "@reefkv/engine/internal"
+import { restartAdvice, unreadableRange } from "@reefkv/engine"
 import { EMPTY } from "@reefkv/wire"
 import { checksToClearNote, writeDamageNote } from "../../src/directory/damageNote.ts"
 

@@ -1,11 +1,11 @@
 /** The commit of serializable transactions, request by request, on an embedded store. */
 
 import { describe, expect, test } from "bun:test"
-import { makeClients } from "@reefkv/network-client/internal"
+import { makeClients } from "@reefkv/client"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
+import { useVirtualTime } from "../../../../tests/product/virtualTime.ts"
 import { makeKv, openClients } from "../../../client/src/facade/Kv.ts"
-import { useVirtualTime } from "../../../reefkv/test/virtualTime.ts"
 import { open } from "../../src/clients/open.ts"
 import { clientsOfPart, formOf } from "../../src/inProcess/StorePart.ts"
 import { until } from "../sharingProcesses.ts"

@@ -1,8 +1,8 @@
 /** An embedded store outlasts a full disk. */
 import { expect, spyOn, test } from "bun:test"
+import { useVirtualTime } from "../../../../tests/product/virtualTime.ts"
 import { Journal } from "../../../engine-sqlite/src/journal/Journal.ts"
 import { LogJournal } from "../../../engine-sqlite/src/log/LogJournal.ts"
-import { useVirtualTime } from "../../../reefkv/test/virtualTime.ts"
 import { open } from "../../src/clients/open.ts"
 import { scratch } from "../scratch.ts"
 

@@ -6,7 +6,8 @@ import { runScoped } from "@reefkv/engine/testing"
 import { nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import { open } from "../../src/clients/open.ts"
-import { type Loss, salvageToStage } from "../../src/internal/salvage.ts"
+import type { Loss } from "../../src/salvage/Copy.ts"
+import { salvageToStage } from "../../src/salvage/salvage.ts"
 import { directoryBytes, expectRefusal, scratch } from "../scratch.ts"
 
 const pageBytes = 4_096

@@ -1,8 +1,7 @@
 /** The replies to the guests of a directory count against the memory for replies. */
 import { expect, test } from "bun:test"
 import { Duplex } from "node:stream"
-import { decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
-import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { decode, encode, kvrpcpb, ReplyMemory, tikvpb } from "@reefkv/wire"
 import { Effect, References } from "effect"
 import { openHost } from "../../src/host/Host.ts"
 import { WriteGate } from "../../src/host/WriteGate.ts"

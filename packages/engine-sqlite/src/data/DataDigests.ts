@@ -7,10 +7,19 @@
  * replica. Such ranges are left out of every result, because no read sees their rows and the flush will clear the
  * mismatch.
  */
-import { type ColumnFamily, damagedRow, type EngineError, type KeyRange, type WriteOp } from "@reefkv/engine"
-import { damagedRange, unreadableRange, type VerifiedStep } from "@reefkv/engine/internal"
-import type { TableState } from "@reefkv/engine/table"
-import { compareBytes } from "@reefkv/engine/tree"
+
+import type { TableState } from "@reefkv/engine"
+import {
+  type ColumnFamily,
+  compareBytes,
+  damagedRange,
+  damagedRow,
+  type EngineError,
+  type KeyRange,
+  unreadableRange,
+  type VerifiedStep,
+  type WriteOp
+} from "@reefkv/engine"
 import { Effect } from "effect"
 import { packBoundaries } from "../digest/Boundaries.ts"
 import { type FamilyRange, type Finding, findingOfError, firstKey } from "../digest/RangeDigest.ts"

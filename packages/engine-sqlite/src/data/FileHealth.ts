@@ -1,6 +1,7 @@
 /** Tracks the health of `data.db`: known corruption, failures of background work, and the results of page checks. */
-import { EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
-import { closedError, isShortage } from "@reefkv/engine/internal"
+
+import { isShortage } from "@reefkv/base"
+import { closedError, EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import { checkPages, isUnreadableInCheck } from "../file/checkPages.ts"
 import { sizeWithLog, spaceLimits } from "../file/fileSpace.ts"

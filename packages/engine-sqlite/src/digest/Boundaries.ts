@@ -3,7 +3,7 @@
  * because each flush sends them to the worker thread.
  */
 import type { ColumnFamily } from "@reefkv/engine"
-import { compareBytes } from "@reefkv/engine/tree"
+import { compareBytes } from "@reefkv/engine"
 
 export interface Boundaries {
   readonly keys: Uint8Array

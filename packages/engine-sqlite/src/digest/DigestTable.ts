@@ -1,6 +1,5 @@
 /** Reads and writes the table `row_digest` on one connection, and computes the totals of rows to compare with it. */
-import { type ColumnFamily, isBytes } from "@reefkv/engine"
-import { compareBytes, successor } from "@reefkv/engine/tree"
+import { type ColumnFamily, compareBytes, isBytes, successor } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
 import { wrongContent } from "../file/corruption.ts"
 import {

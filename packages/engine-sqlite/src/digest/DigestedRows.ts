@@ -1,6 +1,6 @@
 /** Changes the rows of `data.db` and keeps their digests current. */
 import type { ColumnFamily } from "@reefkv/engine"
-import { compareBytes, equalBytes } from "@reefkv/engine/tree"
+import { compareBytes, equalBytes } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
 import type { DigestStatements } from "./DigestTable.ts"
 import { type FamilyRange, weightOf } from "./RangeDigest.ts"

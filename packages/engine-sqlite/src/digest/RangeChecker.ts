@@ -1,7 +1,5 @@
 /** Compares the rows of `data.db` with their digests, in bounded steps. */
-import { type ColumnFamily, isBytes } from "@reefkv/engine"
-import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
-import { compareBytes } from "@reefkv/engine/tree"
+import { type ColumnFamily, compareBytes, isBytes, isSumOfKey, rowSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { type DigestStatements, DigestTable } from "./DigestTable.ts"
 import {

@@ -1,5 +1,5 @@
 /** Splits and merges the ranges of digests, so that each is quick to check and lies within one region. */
-import { compareBytes, equalBytes, successor } from "@reefkv/engine/tree"
+import { compareBytes, equalBytes, successor } from "@reefkv/engine"
 import { type Boundaries, boundaryFrom, packBoundaries } from "./Boundaries.ts"
 import type { DigestTable } from "./DigestTable.ts"
 import {

@@ -8,7 +8,7 @@
  */
 
 import type { ColumnFamily } from "@reefkv/engine"
-import { compareBytes, successor } from "@reefkv/engine/tree"
+import { compareBytes, successor } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { countCommit, countedTransaction } from "../file/commitCounter.ts"
 import type { Boundaries } from "./Boundaries.ts"

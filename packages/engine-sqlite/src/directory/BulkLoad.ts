@@ -3,8 +3,7 @@
  * All writes between two commits are one transaction of SQLite.
  */
 
-import { type ColumnFamily, perFamily } from "@reefkv/engine"
-import { rowSum } from "@reefkv/engine/checksum"
+import { type ColumnFamily, perFamily, rowSum } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { usualCacheBytes } from "../contract/options.ts"
 import { columnsPerRow, DigestedRows, putsAtOnce } from "../digest/DigestedRows.ts"

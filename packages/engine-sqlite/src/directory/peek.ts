@@ -6,15 +6,15 @@
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import {
   type ColumnFamily,
+  damagedRange,
   damagedRow,
   type EngineError,
   emptyPeek,
   type Peek,
   rowSum,
+  successor,
   type WriteOp
 } from "@reefkv/engine"
-import { damagedRange } from "@reefkv/engine/internal"
-import { successor } from "@reefkv/engine/tree"
 import Database from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { busyTimeoutMs } from "../contract/options.ts"

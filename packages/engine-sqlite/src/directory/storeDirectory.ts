@@ -3,7 +3,7 @@
  * same store. All that is done before the first write, so a refusal changes no byte.
  */
 import { renameSync, rmSync } from "node:fs"
-import { isPresent, makeDirectory, refuseForeignLinks } from "@reefkv/disk/internal"
+import { isPresent, makeDirectory, refuseForeignLinks } from "@reefkv/base"
 import { checkDirectoryMarker, EngineError, rejoinAdvice, writeDirectoryMarker } from "@reefkv/engine"
 import { Effect } from "effect"
 import { kind } from "../contract/options.ts"

@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import { canLockMarker } from "@reefkv/engine/internal"
+import { canLockMarker } from "@reefkv/engine"
 import { hasConnections } from "../file/OpenFile.ts"
 import { dataRole, type FileRole, filePath } from "../info/storeFile.ts"
 import { journalPath, sides } from "../journal/JournalFiles.ts"

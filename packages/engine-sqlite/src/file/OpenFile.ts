@@ -3,7 +3,7 @@
  * final checkpoint.
  */
 import { statSync } from "node:fs"
-import { type ByteRange, lockDescriptor } from "@reefkv/disk"
+import { type ByteRange, lockDescriptor } from "@reefkv/base"
 import type { Database } from "better-sqlite3"
 import { countCommit } from "./commitCounter.ts"
 import { connect } from "./connection.ts"

@@ -5,7 +5,7 @@
 
 import { closeSync } from "node:fs"
 import { dirname } from "node:path"
-import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/disk"
+import { codeOf, isSyncError, openForSync, syncData, syncDirectory } from "@reefkv/base"
 import type { Database } from "better-sqlite3"
 import { pageBytes } from "../contract/options.ts"
 import { countCommit } from "./commitCounter.ts"

@@ -1,7 +1,7 @@
 /** The settings of every connection to a store's file. Runs on the worker thread too, so it must not import Effect. */
 import { existsSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { ensureFile } from "@reefkv/disk/internal"
+import { ensureFile } from "@reefkv/base"
 import Database from "better-sqlite3"
 import { busyTimeoutMs } from "../contract/options.ts"
 

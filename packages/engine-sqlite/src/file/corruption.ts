@@ -3,7 +3,7 @@
  * identified by their error code, because an error loses its class when it is sent between threads. Runs on the worker
  * thread too, so it must not import Effect.
  */
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 
 const wrongContentCode = "CORRUPT_CONTENT"
 

@@ -1,8 +1,6 @@
 /** Maps errors of SQLite and of the file system to EngineError. */
-import { codeOf } from "@reefkv/disk"
-import { messageOf } from "@reefkv/disk/internal"
-import { EngineError, type EngineErrorReason, rejoinAdvice } from "@reefkv/engine"
-import { restartAdvice } from "@reefkv/engine/internal"
+import { codeOf, messageOf } from "@reefkv/base"
+import { EngineError, type EngineErrorReason, rejoinAdvice, restartAdvice } from "@reefkv/engine"
 import { Effect } from "effect"
 import { isCorruptPage, isUnreadablePage } from "./corruption.ts"
 import { isSyncFailure } from "./WriteAheadLog.ts"

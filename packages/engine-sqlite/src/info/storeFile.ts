@@ -5,7 +5,7 @@
 
 import { closeSync, openSync, renameSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { createEmptyFile, isPresent, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/disk/internal"
+import { createEmptyFile, isPresent, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/base"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { busyTimeoutMs, kind, pageBytes } from "../contract/options.ts"

@@ -3,7 +3,7 @@
  * That sync must not fail for lack of descriptors, because a failed sync stops the store. So the directory stays open.
  */
 import { closeSync, openSync } from "node:fs"
-import { syncDirectory, syncDirectoryLater } from "@reefkv/disk/internal"
+import { syncDirectory, syncDirectoryLater } from "@reefkv/base"
 
 export class FileNames {
   private readonly directory: string

@@ -13,7 +13,7 @@
  * After a crash the batches are loaded into memtables again, and the journal files stay in use. Flushing the batches to
  * SQLite first would delay the start by seconds.
  */
-import { isPresent } from "@reefkv/disk/internal"
+import { isPresent } from "@reefkv/base"
 import type { EngineError, WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import {

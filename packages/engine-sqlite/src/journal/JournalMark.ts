@@ -12,7 +12,7 @@
  */
 
 import { closeSync } from "node:fs"
-import { openForSync, syncData } from "@reefkv/disk"
+import { openForSync, syncData } from "@reefkv/base"
 import Database from "better-sqlite3"
 import { busyTimeoutMs } from "../contract/options.ts"
 import { countedTransaction, counterName } from "../file/commitCounter.ts"

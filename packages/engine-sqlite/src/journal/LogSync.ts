@@ -8,9 +8,9 @@
  * and the pool runs one sync at a time.
  */
 import { closeSync } from "node:fs"
-import { openForSync, syncData, syncDataLater } from "@reefkv/disk"
+import { openForSync, syncData, syncDataLater } from "@reefkv/base"
 import type { EngineError } from "@reefkv/engine"
-import { closedError } from "@reefkv/engine/internal"
+import { closedError } from "@reefkv/engine"
 import { Effect } from "effect"
 import { toEngineError } from "../file/sqliteError.ts"
 import type { FileNames } from "./FileNames.ts"

@@ -1,7 +1,7 @@
 /** One open file of a journal: appends records, reads them again, and syncs. */
 
 import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from "node:fs"
-import { ensureFile } from "@reefkv/disk/internal"
+import { ensureFile } from "@reefkv/base"
 import { damagedFile } from "@reefkv/engine"
 import type { ByteWriter } from "./ByteWriter.ts"
 import type { FileNames } from "./FileNames.ts"

@@ -5,8 +5,7 @@
  *
  * Numbers are little-endian. In the first byte, bits 2 and 3 are the type; bits 0, 1 and 4 are the family.
  */
-import type { ColumnFamily, WriteOp } from "@reefkv/engine"
-import type { Writes } from "@reefkv/engine/table"
+import type { ColumnFamily, WriteOp, Writes } from "@reefkv/engine"
 import { assertBytes, ByteWriter } from "./ByteWriter.ts"
 
 const types = ["put", "delete", "deleteRange", "deleteFrom"] as const

@@ -14,9 +14,8 @@
  * locks one of its marker files (`takeMarkedLock`). Windows cannot delete a locked file.
  */
 import { closeSync, existsSync, fstatSync, openSync, rmSync, statSync } from "node:fs"
-import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/disk/internal"
-import { EngineError } from "@reefkv/engine"
-import { canLockMarker } from "@reefkv/engine/internal"
+import { codeOf, type DescriptorLock, ensureFile, lockDescriptor } from "@reefkv/base"
+import { canLockMarker, EngineError } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { isBunThread } from "../file/OpenFile.ts"
 import { toEngineError } from "../file/sqliteError.ts"

@@ -6,7 +6,7 @@
  */
 
 import { closeSync, constants, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
-import { ensureFile, openNoFollow } from "@reefkv/disk/internal"
+import { ensureFile, openNoFollow } from "@reefkv/base"
 
 const ownerPath = (lockPath: string): string => `${lockPath.replace(/\.lock$/, "")}.owner`
 

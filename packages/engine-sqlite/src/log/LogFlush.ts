@@ -13,7 +13,7 @@
  */
 
 import type { EngineError } from "@reefkv/engine"
-import { WriteGate } from "@reefkv/engine/internal"
+import { WriteGate } from "@reefkv/engine"
 import { Effect } from "effect"
 import { toEngineError } from "../file/sqliteError.ts"
 import { isSyncFailure } from "../file/WriteAheadLog.ts"

@@ -10,7 +10,7 @@
  * about to be written, so that the WAL stays empty until then.
  */
 import { closeSync } from "node:fs"
-import { openForSync, syncDataLater } from "@reefkv/disk"
+import { openForSync, syncDataLater } from "@reefkv/base"
 import { sizeOf, spaceLimits } from "../file/fileSpace.ts"
 import type { FileWorker } from "../worker/FileWorker.ts"
 import { failureOf } from "../worker/workerProtocol.ts"

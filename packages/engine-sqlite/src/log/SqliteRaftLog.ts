@@ -12,19 +12,22 @@
  * undoes them, which the RaftLog interface allows. After a failed sync the log refuses further writes with reason "io".
  */
 
+import { isShortage } from "@reefkv/base"
 import {
   assertAppend,
   assertCompactable,
   assertKept,
+  closedError,
   damagedFile,
   type EngineError,
   type GroupAppend,
   type LogEntry,
+  onVolume,
   type RaftLogService,
   type Reclaim,
+  type Syncing,
   type TruncationMark
 } from "@reefkv/engine"
-import { closedError, isShortage, onVolume, type Syncing } from "@reefkv/engine/internal"
 import { Effect } from "effect"
 import { defaults, mayBlock, type SqliteOptions } from "../contract/options.ts"
 import { capacityOf, sizeOf } from "../file/fileSpace.ts"

@@ -7,8 +7,7 @@
  * been verified. Recording a gap costs two seeks. Random keys seldom fall into the same gap, so for them the only cost
  * is counting the misses.
  */
-import { areVersionsBelow } from "@reefkv/engine/internal"
-import { compareBytes, successor } from "@reefkv/engine/tree"
+import { areVersionsBelow, compareBytes, successor } from "@reefkv/engine"
 
 /** A gap is learned after this many seeks have ended in it. */
 export const missesPerGap = 8

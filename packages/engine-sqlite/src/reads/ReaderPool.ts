@@ -6,9 +6,8 @@
  * open. If all are in use, a snapshot that needs a newer state of the file waits until a connection is released.
  */
 
-import { EngineError, type ReadView } from "@reefkv/engine"
-import { LayeredView } from "@reefkv/engine/internal"
-import type { TableState } from "@reefkv/engine/table"
+import type { TableState } from "@reefkv/engine"
+import { EngineError, LayeredView, type ReadView } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
 import { Effect, type Scope } from "effect"
 import { connect } from "../file/connection.ts"

@@ -1,11 +1,7 @@
 /** Counts rows and bytes of the latest state, a few rows at a time, for estimates. Does not read the values, and checks nothing. */
 
-import type { ColumnFamily, KeyRange, Measured, RangeEstimate, SizeSource, Skipped } from "@reefkv/engine"
-import { isBytes } from "@reefkv/engine"
-import { mergeScan, RowCursor } from "@reefkv/engine/internal"
-import type { TableState } from "@reefkv/engine/table"
-import { deleted, Overlay } from "@reefkv/engine/table"
-import { compareBytes, successor } from "@reefkv/engine/tree"
+import type { ColumnFamily, KeyRange, Measured, RangeEstimate, SizeSource, Skipped, TableState } from "@reefkv/engine"
+import { compareBytes, deleted, isBytes, mergeScan, Overlay, RowCursor, successor } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { afterFamily } from "../digest/DigestTable.ts"
 import { positionOf } from "../digest/RangeDigest.ts"

@@ -1,8 +1,7 @@
 /** Reads consecutive rows of the file with one call, packed into one blob (PackedRows.ts). The rows are not checked here. */
 
 import type { ColumnFamily, ScanOptions } from "@reefkv/engine"
-import { restOfScan } from "@reefkv/engine/internal"
-import { successor } from "@reefkv/engine/tree"
+import { restOfScan, successor } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { prepareRows, type RowStatement } from "../file/connection.ts"
 import { joinedRows } from "../generated/statements.ts"

@@ -9,26 +9,24 @@
 
 import {
   type ColumnFamily,
+  compareBytes,
   damagedFile,
   damagedRow,
-  type EngineError,
-  isBytes,
-  isSumOfKey,
-  perFamily,
-  rowSum,
-  type ScanOptions
-} from "@reefkv/engine"
-import {
   disorderedRows,
+  type EngineError,
   type FileRow,
   type FileValue,
   type FileView,
+  isBytes,
+  isSumOfKey,
   isSumOfKeyIn,
+  perFamily,
   RowCursor,
+  rowSum,
   rowSumIn,
+  type ScanOptions,
   type VisitCursor
-} from "@reefkv/engine/internal"
-import { compareBytes } from "@reefkv/engine/tree"
+} from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { prepareRows, type RowStatement } from "../file/connection.ts"
 import { toEngineError } from "../file/sqliteError.ts"

@@ -1,6 +1,5 @@
 /** Compares the rows that a salvage finds in `data.db` with the file's digests (digest/RangeDigest.ts). */
-import { type ColumnFamily, type KeyRange, rowSum } from "@reefkv/engine"
-import { compareBytes } from "@reefkv/engine/tree"
+import { type ColumnFamily, compareBytes, type KeyRange, rowSum } from "@reefkv/engine"
 import {
   addTotals,
   differenceOf,

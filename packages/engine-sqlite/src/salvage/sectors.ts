@@ -1,6 +1,6 @@
 /** Reads files on a disk that has unreadable sectors. */
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs"
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 import { readAttemptsMax } from "../file/corruption.ts"
 
 /** The operating system reads whole blocks of this size, so one bad sector makes its block unreadable. */

@@ -1,5 +1,5 @@
 /** Walks a B-tree of a damaged SQLite file. */
-import { compareBytes } from "@reefkv/engine/tree"
+import { compareBytes } from "@reefkv/engine"
 import { type Cell, isInterior, readTreePage, type TreePage } from "./cells.ts"
 import type { Pages } from "./Pages.ts"
 

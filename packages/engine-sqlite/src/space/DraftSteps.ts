@@ -9,7 +9,7 @@
  * that the draft has passed is kept only in memory. Copying more rows resets both. A draft that fails is deleted, and
  * its failure does not mean that `data.db` is corrupt.
  */
-import { isPresent, isShortage } from "@reefkv/disk/internal"
+import { isPresent, isShortage } from "@reefkv/base"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { FamilyRange } from "../digest/RangeDigest.ts"

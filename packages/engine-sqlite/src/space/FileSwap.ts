@@ -12,7 +12,7 @@
  */
 import { close, closeSync, constants, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { isPresent, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/disk/internal"
+import { isPresent, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/base"
 import { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../data/DataFile.ts"

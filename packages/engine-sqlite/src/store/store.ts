@@ -2,8 +2,17 @@
  * The layers of a SQLite store: the engine, the raft log, or both in one directory. Each takes the lock of its file before
  * it opens the file, and releases the lock last.
  */
-import { Engine, type EngineError, type EngineFactory, RaftLog, type Reclaim, reclaimSpace } from "@reefkv/engine"
-import { BlockingSyncs, reportFailedSync, type Syncing } from "@reefkv/engine/internal"
+import {
+  BlockingSyncs,
+  Engine,
+  type EngineError,
+  type EngineFactory,
+  RaftLog,
+  type Reclaim,
+  reclaimSpace,
+  reportFailedSync,
+  type Syncing
+} from "@reefkv/engine"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { kind, layerOptions, type SqliteOptions, sharesOf } from "../contract/options.ts"
 import { peekSqlite } from "../directory/peek.ts"

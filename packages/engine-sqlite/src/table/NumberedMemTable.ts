@@ -1,5 +1,5 @@
 /** A memtable, with the place of its batches in the journal. */
-import { MemTable, type Writes } from "@reefkv/engine/table"
+import { MemTable, type Writes } from "@reefkv/engine"
 
 export class NumberedMemTable extends MemTable {
   /** Number of the first batch; the batches of a memtable are numbered without gaps. */

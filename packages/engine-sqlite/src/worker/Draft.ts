@@ -8,9 +8,9 @@
  * depends on a draft, so it is also deleted after any failure.
  */
 import { rmSync } from "node:fs"
-import { fileIdentity, isShortage } from "@reefkv/disk/internal"
+import { fileIdentity, isShortage } from "@reefkv/base"
 import type { ColumnFamily } from "@reefkv/engine"
-import { isSumOfKey } from "@reefkv/engine/checksum"
+import { isSumOfKey } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { defaults } from "../contract/options.ts"
 import { DigestTable } from "../digest/DigestTable.ts"

@@ -5,7 +5,7 @@
  */
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
-import { canStartThread, startThread } from "@reefkv/disk/internal"
+import { canStartThread, startThread } from "@reefkv/base"
 import type { Database } from "better-sqlite3"
 import { defaults } from "../contract/options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"

@@ -8,9 +8,7 @@
  * in one step. Checking them table by table would miss a page that two tables use, and would gain little, because one
  * table usually has most of the pages.
  */
-import { type ColumnFamily, isBytes } from "@reefkv/engine"
-import { isSumOfKey, rowSum } from "@reefkv/engine/checksum"
-import { successor } from "@reefkv/engine/tree"
+import { type ColumnFamily, isBytes, isSumOfKey, rowSum, successor } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
 import { DigestTable } from "../digest/DigestTable.ts"
 import { differenceOf, isCounted, noRows, type RangeDigest, taggedFamilies, weightOf } from "../digest/RangeDigest.ts"

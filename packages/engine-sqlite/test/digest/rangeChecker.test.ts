@@ -6,7 +6,7 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { DigestTable } from "../../src/digest/DigestTable.ts"
 import { RangeChecker, wholeFamily } from "../../src/digest/RangeChecker.ts"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { writerStatements } from "../../src/worker/writerStatements.ts"
 import { newPath } from "../temporary.ts"
 

@@ -4,8 +4,7 @@
  */
 import { expect, spyOn, test } from "bun:test"
 import { closeSync, openSync, readFileSync, statSync, writeSync } from "node:fs"
-import { WriteBatch } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { verifyRows, WriteBatch } from "@reefkv/engine"
 import { failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"

@@ -4,7 +4,7 @@ import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { peekSqlite } from "../../src/directory/peek.ts"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 test("a look into a crashed store applies the puts and deletes of its journal to the rows of its file", () =>

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import { peekSqlite } from "../../src/directory/peek.ts"
 import { frameBytes, frameHeadBytes, restartWal, walHeadBytes } from "../../src/file/WriteAheadLog.ts"
 import { walMisfit } from "../../src/file/walMisfit.ts"
-import { makeSqliteStore } from "../../src/index.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const write = ({ engine, raftLog }, n: number, size = 10_000) =>

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const pageBytes = 4_096

@@ -12,11 +12,11 @@ import { countCommit, parseCounter } from "../../src/file/commitCounter.ts"
 import { truncateLog, vacuum } from "../../src/file/fileSpace.ts"
 import { frameBytes, frameHeadBytes, walHeadBytes } from "../../src/file/WriteAheadLog.ts"
 import { walMisfit } from "../../src/file/walMisfit.ts"
-import { makeSqliteStore } from "../../src/index.ts"
 import { createFile, dataRole } from "../../src/info/storeFile.ts"
 import { migrationsOf } from "../../src/schema/migrations.ts"
 import { dataVersions } from "../../src/schema/versions.ts"
 import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const usualLimits = { ...shrinkLimits }

@@ -1,11 +1,11 @@
 import { expect, spyOn, test } from "bun:test"
-import { watchSyncs } from "@reefkv/disk/testing"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber, Scheduler } from "effect"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { watchSyncs } from "../../../base/src/disk/testing.ts"
 import { FileNames } from "../../src/journal/FileNames.ts"
 import { Journal } from "../../src/journal/Journal.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 test.each([true, false])(

@@ -5,8 +5,8 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, dumpLog, dumpView, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
 import { createFile, dataRole, raftRole } from "../../src/info/storeFile.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import recorded from "../journals-646aee5a.json" with { type: "json" }
 import { temporaryDirectory } from "../temporary.ts"
 

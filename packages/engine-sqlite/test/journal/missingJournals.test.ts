@@ -7,8 +7,8 @@ import { bytes, entriesFrom, failureReason, runScoped } from "@reefkv/engine/tes
 import Database from "better-sqlite3"
 import { Effect, Fiber } from "effect"
 import { peekSqlite } from "../../src/directory/peek.ts"
-import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../../src/index.ts"
 import { wasLeftOpen } from "../../src/salvage/log.ts"
+import { makeSqliteEngine, makeSqliteRaftLog, makeSqliteStore } from "../../src/store/store.ts"
 import { FileWorker } from "../../src/worker/FileWorker.ts"
 import { newPath } from "../temporary.ts"
 

@@ -2,11 +2,11 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
 import { cpSync, existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import * as disk from "@reefkv/disk"
+import * as disk from "@reefkv/base"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 afterEach(() => mock.restore())

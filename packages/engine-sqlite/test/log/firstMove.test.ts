@@ -4,8 +4,8 @@ import { join } from "node:path"
 import { copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteRaftLog } from "../../src/index.ts"
 import { RaftFile } from "../../src/log/RaftFile.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const open = (directory: string) => makeSqliteRaftLog({ directory, checkpointWorker: false, syncThread: false })

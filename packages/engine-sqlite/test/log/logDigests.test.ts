@@ -6,7 +6,7 @@ import { EngineError, groupSum } from "@reefkv/engine"
 import { dumpLog, entriesFrom, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit } from "effect"
-import { makeSqliteRaftLog } from "../../src/index.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const pageBytes = 4_096

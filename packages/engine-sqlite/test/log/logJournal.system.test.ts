@@ -17,9 +17,9 @@ import {
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
-import { makeSqliteRaftLog } from "../../src/index.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
 import { RaftFile } from "../../src/log/RaftFile.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const kib = 1024

@@ -5,8 +5,8 @@ import { join } from "node:path"
 import { copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteRaftLog } from "../../src/index.ts"
 import type { SqliteRaftLogHandle } from "../../src/log/SqliteRaftLog.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const mb = 1_000_000

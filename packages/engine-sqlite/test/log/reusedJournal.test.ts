@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { copyRunningStore, entriesFrom, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteRaftLog } from "../../src/index.ts"
 import { logFormat } from "../../src/log/journalRecords.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const options = { logJournalBytes: 4_000, checkpointWorker: false, syncThread: false }

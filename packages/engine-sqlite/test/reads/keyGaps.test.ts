@@ -2,14 +2,13 @@
 import { expect, test } from "bun:test"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { rowSum, WriteBatch } from "@reefkv/engine"
-import { LayeredView } from "@reefkv/engine/internal"
+import { LayeredView, rowSum, WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
 import { gapsMax, KeyGaps, missesPerGap } from "../../src/reads/KeyGaps.ts"
 import { SqliteView } from "../../src/reads/SqliteView.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const keyOf = (n: number) => Buffer.from(`key ${String(n).padStart(6, "0")}`.padEnd(92))

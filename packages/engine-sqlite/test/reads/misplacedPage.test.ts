@@ -5,7 +5,7 @@ import { join } from "node:path"
 import { type EngineError, type EngineService, type ScanOptions, WriteBatch } from "@reefkv/engine"
 import { everything, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const pageBytes = 4_096

@@ -4,7 +4,7 @@ import type { ColumnFamily, KeyRange, ReadView, WriteOp } from "@reefkv/engine"
 import { batchOf, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 // Few keys, so that most of what is written was read before.

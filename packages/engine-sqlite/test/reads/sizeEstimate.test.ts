@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { type EngineService, type KeyRange, WriteBatch } from "@reefkv/engine"
 import { bytes, everything, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const key = (n: number) => bytes(n >> 16, (n >> 8) & 255, n & 255)

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const keyAt = (n: number) => Buffer.from(String(n).padStart(6, "0"))

@@ -3,8 +3,8 @@ import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, dumpView, failureReason, hex, reasonOf, runScoped } from "@reefkv/engine/testing"
 import { Effect, Exit, Fiber, Scheduler, Scope } from "effect"
-import { makeSqliteEngine } from "../../src/index.ts"
 import type { SqliteEngineHandle } from "../../src/store/SqliteEngine.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
 const key = bytes(1)

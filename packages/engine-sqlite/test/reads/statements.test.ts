@@ -1,7 +1,6 @@
 /** How many statements a read of the file takes, with the checks of its neighbours. */
 import { expect, test } from "bun:test"
-import { rowSum } from "@reefkv/engine"
-import { LayeredView } from "@reefkv/engine/internal"
+import { LayeredView, rowSum } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { seeksMax } from "../../src/reads/RowSeeks.ts"
 import { SqliteView } from "../../src/reads/SqliteView.ts"

@@ -12,10 +12,10 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { newSeed, seedOr } from "../../../../scripts/testSeed.ts"
 import { pageBytes } from "../../src/contract/options.ts"
-import { makeSqliteStore } from "../../src/index.ts"
 import { readTreePage } from "../../src/salvage/cells.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { Pages } from "../../src/salvage/Pages.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 
 const root = fs.mkdtempSync(join(tmpdir(), "reefkv-readable-"))
 afterAll(() => fs.rmSync(root, { recursive: true }))

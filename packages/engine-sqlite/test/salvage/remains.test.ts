@@ -8,9 +8,9 @@ import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { pageBytes } from "../../src/contract/options.ts"
 import { countCommit } from "../../src/file/commitCounter.ts"
-import { makeSqliteStore } from "../../src/index.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { Pages } from "../../src/salvage/Pages.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 test("a damaged frame of the write-ahead log is noticed, and later commits are still read", () =>

@@ -8,9 +8,9 @@ import { entriesFrom, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { pageBytes } from "../../src/contract/options.ts"
-import { makeSqliteRaftLog, makeSqliteStore } from "../../src/index.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { logRemains } from "../../src/salvage/log.ts"
+import { makeSqliteRaftLog, makeSqliteStore } from "../../src/store/store.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-remains-"))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -5,10 +5,10 @@ import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
-import { makeSqliteStore } from "../../src/index.ts"
 import { readOps } from "../../src/journal/opsCodec.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { logRemains, wasLeftOpen } from "../../src/salvage/log.ts"
+import { makeSqliteStore } from "../../src/store/store.ts"
 import { closable, newPath } from "../temporary.ts"
 
 const textOf = (n: number) => `write number ${n}`

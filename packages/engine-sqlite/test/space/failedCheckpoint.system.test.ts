@@ -6,7 +6,7 @@ import { type Reclaim, WriteBatch } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { makeSqliteEngine, makeSqliteRaftLog } from "../../src/index.ts"
+import { makeSqliteEngine, makeSqliteRaftLog } from "../../src/store/store.ts"
 import { closable, newPath } from "../temporary.ts"
 
 afterEach(() => mock.restore())

@@ -8,9 +8,9 @@ import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engin
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import type { SqliteOptions } from "../../src/contract/options.ts"
-import { makeSqliteEngine } from "../../src/index.ts"
 import { RowScans } from "../../src/reads/RowScans.ts"
 import type { SqliteEngineHandle } from "../../src/store/SqliteEngine.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { MemTableWriter } from "../../src/worker/MemTableWriter.ts"
 import { closable, newPath } from "../temporary.ts"
 

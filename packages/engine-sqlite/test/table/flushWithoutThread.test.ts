@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, everything, runScoped } from "@reefkv/engine/testing"
 import { Effect, Fiber } from "effect"
-import { makeSqliteEngine } from "../../src/index.ts"
+import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 import { watchThreads } from "../threads.ts"
 

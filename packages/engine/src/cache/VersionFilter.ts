@@ -10,7 +10,7 @@
  */
 import { versionBytes } from "../Engine.ts"
 import { EngineError } from "../EngineError.ts"
-import { successor } from "../tree/index.ts"
+import { successor } from "../tree/successor.ts"
 import { hashOf } from "./hashOf.ts"
 
 /** The latest state of the write family. */

@@ -8,7 +8,8 @@
  */
 
 import { type Derive, type Derived, versionBytes } from "../Engine.ts"
-import { compareBytes, equalBytes, type TreeEntry } from "../tree/index.ts"
+import { compareBytes, equalBytes } from "../tree/node.ts"
+import type { TreeEntry } from "../tree/Tree.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { hashOf } from "./hashOf.ts"
 import { owned } from "./latin1Key.ts"

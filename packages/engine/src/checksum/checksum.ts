@@ -9,7 +9,7 @@
  * - If the head's checksum fails, the original key is unknown, and a search by key may miss other rows too. The whole
  *   file must not be used.
  */
-import { crc32, crc32In } from "@reefkv/checksum"
+import { crc32, crc32In } from "@reefkv/base/checksum"
 import type { LogEntry, TruncationMark } from "../RaftLog.ts"
 
 /** Scratch buffers for checksumming heads. Each number takes eight bytes, because it may be up to 2^53. */

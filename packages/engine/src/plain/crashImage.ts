@@ -1,7 +1,7 @@
 /** Captures the files of an open engine, to simulate what a killed process leaves behind. */
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 
 /** The inode and content of each file, by relative path. For a folder, `bytes` is undefined. */
 export type CrashImage = ReadonlyMap<string, { readonly inode: number; readonly bytes: Uint8Array | undefined }>

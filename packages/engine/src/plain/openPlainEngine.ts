@@ -1,7 +1,7 @@
 /** Wraps a plain engine in an `EngineService`, and guarantees the order of calls that PlainEngine.ts describes. */
 import { readdirSync, statfsSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, messageOf } from "@reefkv/disk/internal"
+import { codeOf, messageOf } from "@reefkv/base"
 import { Effect, type Scope, Semaphore } from "effect"
 import { allFamilies } from "../ColumnFamily.ts"
 import type { EngineService, EngineStats, KeyRange, RangeEstimate, ReadView } from "../Engine.ts"

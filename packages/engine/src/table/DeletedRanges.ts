@@ -1,5 +1,5 @@
 /** Key ranges that were deleted: ascending, disjoint and not adjacent. Immutable, so that a snapshot can keep it. */
-import { compareBytes } from "../tree/index.ts"
+import { compareBytes } from "../tree/node.ts"
 
 export interface DeletedRange {
   readonly start: Uint8Array

@@ -4,7 +4,7 @@ import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBy
 import { RowCursor, type VisitCursor } from "../RowCursor.ts"
 import { visitAsCursor } from "../scanWithCursor.ts"
 import { newBytes } from "../slab.ts"
-import { compareBytes } from "../tree/index.ts"
+import { compareBytes } from "../tree/node.ts"
 import type { FamilyTable } from "./FamilyTable.ts"
 import type { TableState } from "./MemTable.ts"
 import { Overlay } from "./Overlay.ts"

@@ -9,8 +9,8 @@
  * separate memory, which is compacted while the memtable fills.
  */
 import { type ColumnFamily, perFamily } from "../ColumnFamily.ts"
-import { owned } from "../cache/index.ts"
-import { compareBytes } from "../tree/index.ts"
+import { owned } from "../cache/latin1Key.ts"
+import { compareBytes } from "../tree/node.ts"
 import type { WriteOp } from "../WriteBatch.ts"
 import { FamilyTable } from "./FamilyTable.ts"
 import { SortedWrites } from "./SortedWrites.ts"

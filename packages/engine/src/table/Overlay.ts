@@ -4,7 +4,7 @@
  * range it has deleted.
  */
 import type { RowCursor } from "../RowCursor.ts"
-import { compareBytes } from "../tree/index.ts"
+import { compareBytes } from "../tree/node.ts"
 import type { DeletedRange } from "./DeletedRanges.ts"
 import type { FamilyTable } from "./FamilyTable.ts"
 import type { WriteCursor } from "./SortedWrites.ts"

@@ -4,7 +4,7 @@
  * snapshots can read the same leaves.
  */
 import type { RowCursor } from "../RowCursor.ts"
-import { compareBytes } from "../tree/index.ts"
+import { compareBytes } from "../tree/node.ts"
 import { noWrite, type Write, type Writes } from "./Writes.ts"
 
 const leafSizeMax = 128

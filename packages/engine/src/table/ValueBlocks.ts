@@ -1,5 +1,5 @@
 /** The values of a memtable, copied one after the other into large blocks. Later memtables use the blocks again. */
-import { owned } from "../cache/index.ts"
+import { owned } from "../cache/latin1Key.ts"
 import type { RowCursor } from "../RowCursor.ts"
 
 const blockBytes = 256 * 1024

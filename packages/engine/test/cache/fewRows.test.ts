@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test"
 import { CachedReads } from "../../src/cache/CachedReads.ts"
 import { FewRows } from "../../src/cache/FewRows.ts"
-import { EngineError, type ReadView } from "../../src/index.ts"
+import type { ReadView } from "../../src/Engine.ts"
+import { EngineError } from "../../src/EngineError.ts"
 
 const mib = 1024 * 1024
 const keyOf = (i: number) => Uint8Array.of(i)

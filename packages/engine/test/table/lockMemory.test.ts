@@ -1,10 +1,13 @@
 /** A lock that is written and deleted in the same memtable never reaches the files. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { WriteBatch } from "../../src/index.ts"
-import { LayeredView, MemTableStack } from "../../src/internal/index.ts"
-import { BlockPool, deleted, MemTable, Writes } from "../../src/table/index.ts"
+import { LayeredView } from "../../src/table/LayeredView.ts"
 import { lockKeysMax } from "../../src/table/lockKeys.ts"
+import { MemTable } from "../../src/table/MemTable.ts"
+import { MemTableStack } from "../../src/table/MemTableStack.ts"
+import { BlockPool } from "../../src/table/ValueBlocks.ts"
+import { deleted, Writes } from "../../src/table/Writes.ts"
+import { WriteBatch } from "../../src/WriteBatch.ts"
 
 const bytes = (text) => new TextEncoder().encode(text)
 const text = (value) => new TextDecoder().decode(value)

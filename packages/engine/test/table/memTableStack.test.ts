@@ -1,9 +1,13 @@
 /** The memtable stack. The test decides when a flush ends, and whether there is room for writes. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { EngineError, WriteBatch } from "../../src/index.ts"
-import { LayeredView, MemTableStack } from "../../src/internal/index.ts"
-import { BlockPool, MemTable, Writes } from "../../src/table/index.ts"
+import { EngineError } from "../../src/EngineError.ts"
+import { LayeredView } from "../../src/table/LayeredView.ts"
+import { MemTable } from "../../src/table/MemTable.ts"
+import { MemTableStack } from "../../src/table/MemTableStack.ts"
+import { BlockPool } from "../../src/table/ValueBlocks.ts"
+import { Writes } from "../../src/table/Writes.ts"
+import { WriteBatch } from "../../src/WriteBatch.ts"
 
 const fullBytes = 1024 * 1024
 const bytes = (text) => new TextEncoder().encode(text)

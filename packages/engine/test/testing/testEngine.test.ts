@@ -4,7 +4,7 @@ import { expect, test } from "bun:test"
 import { seedOr } from "../../../../scripts/testSeed.ts"
 import type { EngineChange, EngineReader } from "../../src/plain/PlainEngine.ts"
 import { testEngine, testEngineWithSeed, usersSeed } from "../../src/plain/testEngine.ts"
-import { successor } from "../../src/tree/index.ts"
+import { successor } from "../../src/tree/successor.ts"
 import { type FileFaults, mapEngine, type Replace } from "../mapEngine.ts"
 
 testEngineWithSeed(mapEngine(), { test }, seedOr(usersSeed))

@@ -5,10 +5,8 @@
 import { request as plainRequest } from "node:http"
 import { request as secureRequest } from "node:https"
 import { KvError } from "@reefkv/client"
-import { headerOfToken, Security, tokenHeader } from "@reefkv/grpc"
-import { followRequest } from "@reefkv/grpc/internal"
-import { codeOfText, isUnknownPath, timeoutText } from "@reefkv/wire/internal"
-import { type BackupReport, parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { followRequest, headerOfToken, Security, tokenHeader } from "@reefkv/rpc"
+import { type BackupReport, codeOfText, isUnknownPath, parseBackupReport, timeoutText } from "@reefkv/wire"
 import { Effect, Result, Schedule } from "effect"
 
 const answerMs = 5_000

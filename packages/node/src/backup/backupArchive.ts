@@ -3,10 +3,10 @@
  * archive is configured.
  */
 
-import type { Access } from "@reefkv/backup/internal"
-import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
-import { backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
+import type { Access } from "@reefkv/backup"
+import { expandHome } from "@reefkv/base"
+import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/server"
+import { backupIntervalText, isBackupInterval } from "@reefkv/wire"
 import { Context, Effect } from "effect"
 
 export type BackupValues = Values<typeof schedulerKeys>["backup"]
@@ -19,7 +19,7 @@ export const BackupSecrets = Context.Reference<Access>("@reefkv/process/BackupSe
   defaultValue: () => ({})
 })
 
-export const loadBackups = Effect.promise(() => import("@reefkv/backup/internal"))
+export const loadBackups = Effect.promise(() => import("@reefkv/backup"))
 
 const keepMsMin = 1_000
 

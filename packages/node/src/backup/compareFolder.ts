@@ -1,5 +1,5 @@
 /** Lets the leader of the schedulers know whether this process has the same backup folder. See `SharedFolder.ts` in `backup`. */
-import { type FolderCheck, parseFolderSample } from "@reefkv/wire/internal/backupReport"
+import { type FolderCheck, parseFolderSample } from "@reefkv/wire"
 import { Effect } from "effect"
 import { askLeader } from "./askLeader.ts"
 import { loadBackups } from "./backupArchive.ts"

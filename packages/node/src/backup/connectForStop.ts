@@ -1,7 +1,7 @@
 /** The calls of stopWithBackup.ts over the network, with the TLS settings of `Security`. */
-import { makePdClient, type PdClient } from "@reefkv/client/internal"
-import { confStateOf } from "@reefkv/core/internal/quorum"
-import { GrpcCode, makeGrpcChannel, Security } from "@reefkv/grpc"
+import { makePdClient, type PdClient } from "@reefkv/client"
+import { confStateOf } from "@reefkv/core"
+import { GrpcCode, makeGrpcChannel, Security } from "@reefkv/rpc"
 import { backuppb, EMPTY, type Method, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { askLeader } from "./askLeader.ts"

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { KvError } from "@reefkv/client"
-import { replacesReport } from "@reefkv/wire/internal/backupReport"
+import { replacesReport } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"
 import { askReports, sendReport, untilLeaderAnswers } from "./askLeader.ts"
@@ -27,7 +27,7 @@ export const inheritReports = Effect.fnUntraced(function* (
   // Check for the folder of `reportFiles.ts` directly, so that a node without reports does not load the package
   // `backup`.
   if (!existsSync(join(directory, "scheduler", "backups"))) return
-  const { forgetReport, readReports } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
+  const { forgetReport, readReports } = yield* Effect.promise(() => import("@reefkv/backup/reports"))
   const handOver = Effect.gen(function* () {
     for (const report of yield* onFiles(() => readReports(directory))) {
       const isContinued = (yield* askReports([address])).some((known) => replacesReport(known, report))

@@ -3,11 +3,11 @@
  * client to its own port. It saves the writer's status in the scheduler once a second. A leader without `backup.to`
  * reports that nothing continues the backup.
  */
-import type { Archive, BackupNotice } from "@reefkv/backup/internal"
+import type { Archive, BackupNotice } from "@reefkv/backup"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import type { MemberServerOptions } from "@reefkv/server"
-import { ClientGate } from "@reefkv/server/internal"
-import { type BackupReport, causeOf, findBackupProblem, reportKey } from "@reefkv/wire/internal/backupReport"
+import { ClientGate } from "@reefkv/server"
+import { type BackupReport, causeOf, findBackupProblem, reportKey } from "@reefkv/wire"
 import { Effect, Layer, Queue } from "effect"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 

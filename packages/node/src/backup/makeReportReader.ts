@@ -1,5 +1,5 @@
 import { KvError, type NetworkClientOptions } from "@reefkv/client"
-import { makeTls, makeTokenSource, Security } from "@reefkv/grpc"
+import { makeTls, makeTokenSource, Security } from "@reefkv/rpc"
 import { Effect } from "effect"
 import { askLeader, askReports } from "./askLeader.ts"
 

@@ -12,7 +12,7 @@
  * 4. The process *seals* the stores. Those that run on cannot flush without a quorum, but their processes see the seal
  *    when they stop, however much later (`NodeStops.ts` of @reefkv/server).
  */
-import { type confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import { type confStateOf, isQuorum } from "@reefkv/core"
 import { backuppb } from "@reefkv/wire"
 import { Effect, Schedule, type Scope } from "effect"
 

@@ -1,6 +1,5 @@
 /** Reads the collections and queues of a cluster or a directory, in the form in which the dashboard shows them. */
 import type { KvError, Snapshot, TxnClientService } from "@reefkv/client"
-import { msOf, shown } from "@reefkv/format"
 import {
   backlogOf,
   backlogOfGroup,
@@ -11,17 +10,19 @@ import {
   listCollections,
   messageAt,
   messagesIn,
+  msOf,
   overviewOfQueues,
   queueSummary,
   rowAt,
   type StoredMessage,
   type StoredRow,
+  shown,
   sourceInFull,
   sourceLine,
   timeText,
   valueText
-} from "@reefkv/format/internal/browse"
-import type { Collections, MessageRow, MessagesRequest, RowsPage, RowsRequest } from "@reefkv/server/internal/dashboard"
+} from "@reefkv/database"
+import type { Collections, MessageRow, MessagesRequest, RowsPage, RowsRequest } from "@reefkv/server"
 import { fromHex, hex } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { readPage } from "./pages.ts"

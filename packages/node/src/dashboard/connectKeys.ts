@@ -1,8 +1,7 @@
 /** Adapts the network client to the interface through which the dashboard reads and writes keys. */
 
-import { makeNetworkClient } from "@reefkv/client"
-import { guardRestores } from "@reefkv/client/internal"
-import type { ConnectKeys } from "@reefkv/server/dashboard"
+import { guardRestores, makeNetworkClient } from "@reefkv/client"
+import type { ConnectKeys } from "@reefkv/server"
 import { Effect, Stream } from "effect"
 import { changeQueue } from "../queues/changeQueue.ts"
 import { collectionsOver } from "./collections.ts"

@@ -1,6 +1,6 @@
 /** Paginates rows or messages with cursors. Each page has links to the previous and the next page. */
 import type { KvError } from "@reefkv/client"
-import type { PageLinks, PageRequest } from "@reefkv/server/internal/dashboard"
+import type { PageLinks, PageRequest } from "@reefkv/server"
 import { fromHex, hex } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 

@@ -1,12 +1,11 @@
 /** Runs a scheduler and several stores in this process, built from the same layers as the real processes. */
 
-import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
 import { type StoreEvent, StoreEvents } from "@reefkv/core"
 import { type SchedulerEvent, SchedulerEvents } from "@reefkv/scheduler"
-import { MemberServer } from "@reefkv/server"
-import type { DashboardOptions } from "@reefkv/server/dashboard"
-import { containerPlan } from "@reefkv/wire/internal/memory"
-import { parseSize } from "@reefkv/wire/internal/parseSize"
+import type { DashboardOptions } from "@reefkv/server"
+import { decodeConfig, MemberServer, schedulerKeys, storeKeys } from "@reefkv/server"
+import { containerPlan } from "@reefkv/wire"
+import { parseSize } from "@reefkv/wire/parseSize"
 import { Cause, Context, Effect, Exit, Layer, Scope } from "effect"
 import { attendBackup } from "../backup/attendBackup.ts"
 import { keepMemoryTarget } from "../runtime/memoryTarget.ts"

@@ -1,7 +1,7 @@
 /** A store's configuration file, for a command that starts several stores with the same settings. */
 
-import { ConfigProblems, decodeAndAdjust, keyName, storeKeys, type Table } from "@reefkv/config"
-import type { singleStoreKeys } from "@reefkv/config/internal"
+import type { singleStoreKeys } from "@reefkv/server"
+import { ConfigProblems, decodeAndAdjust, keyName, storeKeys, type Table } from "@reefkv/server"
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 import { readToml } from "../settings/command.ts"

@@ -1,5 +1,5 @@
 /** Reads JSON from the HTTP ports of the cluster, with the node's certificate. */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { getFrom } from "@reefkv/server"
 import { Effect, Schema } from "effect"
 import { type SecurityValues, securityLayer } from "../security/security.ts"

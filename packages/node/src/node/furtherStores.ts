@@ -6,10 +6,10 @@
 
 import { spawn } from "node:child_process"
 import { join } from "node:path"
-import { ConfigProblems } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
+import { expandHome } from "@reefkv/base"
+import { ConfigProblems } from "@reefkv/server"
 import type { metapb } from "@reefkv/wire"
-import { memoryBytesMin, tooLittleText } from "@reefkv/wire/internal/memory"
+import { memoryBytesMin, tooLittleText } from "@reefkv/wire"
 import { Deferred, Effect, type Scope } from "effect"
 import type { StoreValues } from "../servers/storeProcess.ts"
 import { StartError } from "../settings/command.ts"

@@ -2,8 +2,8 @@
  * The folders of a node's stores and scheduler. They take the owner and the mode of the node's directory, and normally
  * all have the same engine.
  */
-import { makeNodeFolder } from "@reefkv/embedded/internal/toNode"
-import { readMarkerFile } from "@reefkv/engine/internal"
+import { makeNodeFolder } from "@reefkv/embedded/tools"
+import { readMarkerFile } from "@reefkv/engine"
 import { Effect } from "effect"
 import { loadEngine } from "../servers/engines.ts"
 import { StartError } from "../settings/command.ts"

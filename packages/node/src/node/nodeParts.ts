@@ -3,8 +3,8 @@
  * derives the settings of both from the node's settings.
  */
 import { join } from "node:path"
-import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
+import { expandHome } from "@reefkv/base"
+import { ConfigProblems, type nodeKeys, type Values } from "@reefkv/server"
 import { Effect } from "effect"
 import type { SchedulerValues } from "../servers/schedulerProcess.ts"
 import type { StoreValues } from "../servers/storeProcess.ts"

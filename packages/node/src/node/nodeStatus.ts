@@ -1,8 +1,8 @@
 /** Reports how far the start of a node's cluster has progressed, from `GET /status` on the node's own port. */
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { expandHome } from "@reefkv/disk/internal"
-import { nodeMark } from "@reefkv/embedded/internal/toNode"
+import { expandHome } from "@reefkv/base"
+import { nodeMark } from "@reefkv/embedded/tools"
 import { Effect, Schema } from "effect"
 import { addressOf } from "../settings/address.ts"
 import { makeAskPort, whyNotReady } from "./askPort.ts"

@@ -3,7 +3,7 @@
  * and a DNS cache may still hold the address of the previous run.
  */
 import { isIP } from "node:net"
-import { lookUp } from "@reefkv/grpc/internal"
+import { lookUp } from "@reefkv/rpc"
 import { listen } from "@reefkv/server"
 import { Clock, Effect } from "effect"
 import { StartError } from "../settings/command.ts"

@@ -3,7 +3,7 @@
  * ready once it has caught up (catchUp.ts), and as long as its scheduler and its first store report that they are
  * ready. A request only reads the last result, so unauthenticated callers cause no work in the cluster.
  */
-import { serveProbes } from "@reefkv/server/internal"
+import { serveProbes } from "@reefkv/server"
 import { Clock, Effect } from "effect"
 import type { HostPort } from "../settings/address.ts"
 import { type AskPort, whyNotReady } from "./askPort.ts"

@@ -1,9 +1,15 @@
 /** Carries out an action on a queue that a user has requested in `ctl` or the dashboard, and describes the outcome. */
-import { type Clients, KvError } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/internal"
-import { generatedId, shown } from "@reefkv/format/internal"
-import { checkQueue, deadLetterAt, deadLettersWith, hasDeadLetters, messageAt } from "@reefkv/format/internal/browse"
-import type { QueueChange, QueueChanged } from "@reefkv/server/internal/dashboard"
+import { type Clients, KvError, makeKv } from "@reefkv/client"
+import {
+  checkQueue,
+  deadLetterAt,
+  deadLettersWith,
+  generatedId,
+  hasDeadLetters,
+  messageAt,
+  shown
+} from "@reefkv/database"
+import type { QueueChange, QueueChanged } from "@reefkv/server"
 import { fromHex } from "@reefkv/wire"
 import { Effect, Option, Schema, Stream } from "effect"
 

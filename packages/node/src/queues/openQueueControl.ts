@@ -3,9 +3,8 @@
  * queue, because none of them reads the value of a message.
  */
 
-import type { Store } from "@reefkv/client/facade"
-import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn } from "@reefkv/database/internal"
-import { queue, unchecked } from "@reefkv/database/internal/api"
+import type { Store } from "@reefkv/client"
+import { clusterLeaseMs, embeddedLeaseMs, makeDatabase, makeWarn, queue, unchecked } from "@reefkv/database"
 
 /**
  * Opens the queue `name`. The returned `close` also closes the store, so a running call ends after its current

@@ -6,8 +6,8 @@
  * Source: Linux's proc_stat(5) and proc_pid_status(5), and its documents on cgroup v2 and on CFS bandwidth control.
  */
 import { cpus } from "node:os"
-import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
-import { controlGroups, readSystemFile } from "@reefkv/wire/internal/controlGroups"
+import { CpuMeter, type ReadCpu } from "@reefkv/core"
+import { controlGroups, readSystemFile } from "@reefkv/wire"
 import { Layer } from "effect"
 
 /** The system's counters that the meter reads. All times are cumulative milliseconds from an arbitrary origin. */

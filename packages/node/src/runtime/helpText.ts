@@ -1,6 +1,6 @@
 /** Lays out the help of the command line library: the common flags first, and no line wider than the terminal. */
 import { stripVTControlCharacters as withoutColours } from "node:util"
-import { wrapWords } from "@reefkv/wire/internal"
+import { wrapWords } from "@reefkv/wire"
 import { Context, Effect, Layer } from "effect"
 import { CliOutput, type HelpDoc, TerminalCapabilities } from "effect/cli"
 

@@ -1,7 +1,7 @@
 /**
  * Redacts keys and tokens from a command's error messages, whichever flag or environment variable they were given in.
  */
-import { looksSecret, passwordInUrl } from "@reefkv/wire/internal"
+import { looksSecret, passwordInUrl } from "@reefkv/wire"
 
 /**
  * Matches the parts of a secret to hide: runs of at least 12 base64 characters. Shorter runs reveal too little, and

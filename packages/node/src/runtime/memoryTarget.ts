@@ -3,7 +3,7 @@
  * when the heap has doubled, and counts the buffers of caches as heap. Without this, each byte of a cache would take
  * two bytes of memory, although a GC does not even have to scan buffers.
  */
-import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
+import { processReplies, type ReplyMemory } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 
 const mib = 1024 * 1024

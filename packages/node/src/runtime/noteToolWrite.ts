@@ -2,8 +2,7 @@
  * Marks a directory's continuous backup as stalled when a tool writes to the directory. A tool does not run the backup,
  * so the archive lacks its changes, and the status must show that.
  */
-import { terminalLine } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf, terminalLine } from "@reefkv/wire"
 import { Console, Effect, type Scope } from "effect"
 
 /**
@@ -14,7 +13,7 @@ export const noteToolWrite = (tool: string, directory: string): Effect.Effect<vo
   const problem = `\`${tool}\` has changed the directory after the last program had closed it`
   const warn = (text: string) => Console.error(terminalLine(`warning: ${text}`))
   const mark = Effect.gen(function* () {
-    const { markUnattended } = yield* Effect.promise(() => import("@reefkv/backup/internal/reports"))
+    const { markUnattended } = yield* Effect.promise(() => import("@reefkv/backup/reports"))
     const to = yield* Effect.try({
       try: () => markUnattended(directory, problem, { onlyIfClosed: true }),
       catch: (error) => `the status of the backup cannot be saved: ${messageOf(error)}`

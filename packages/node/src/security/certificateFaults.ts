@@ -1,7 +1,7 @@
 /** Finds out why peers and clients would refuse a certificate. The runtime decides, and this file names the cause. */
 import { X509Certificate } from "node:crypto"
-import type { Certificates } from "@reefkv/grpc"
-import { certificatesIn } from "@reefkv/grpc/internal"
+import type { Certificates } from "@reefkv/rpc"
+import { certificatesIn } from "@reefkv/rpc"
 import { tryHandshake } from "./tryHandshake.ts"
 
 export interface Fault {

@@ -9,9 +9,9 @@
  * `current` starts the check and does not wait for it. `watchSecurity` calls `current` every second.
  */
 import { X509Certificate } from "node:crypto"
-import type { Certificates, Tls } from "@reefkv/grpc"
-import { certificatesIn, certificatesOf } from "@reefkv/grpc/internal"
-import type { Notice } from "@reefkv/scheduler/internal"
+import type { Certificates, Tls } from "@reefkv/rpc"
+import { certificatesIn, certificatesOf } from "@reefkv/rpc"
+import type { Notice } from "@reefkv/scheduler"
 import { Effect, References } from "effect"
 import { addedFaults, type Fault, faultsOf } from "./certificateFaults.ts"
 import { addressProblem } from "./securityNotices.ts"

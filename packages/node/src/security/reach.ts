@@ -2,10 +2,11 @@
  * Who can reach the ports of a node, a store or a scheduler. `checkReach` applies the rule for listeners, and must run
  * before the process opens a port or writes to its data directory.
  */
-import { ConfigProblems } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
-import { readMarkerFile } from "@reefkv/engine/internal"
-import { isLoopback, unprotectedAddress, unprotectedText } from "@reefkv/wire/internal"
+
+import { expandHome } from "@reefkv/base"
+import { readMarkerFile } from "@reefkv/engine"
+import { ConfigProblems } from "@reefkv/server"
+import { isLoopback, unprotectedAddress, unprotectedText } from "@reefkv/wire"
 import { Console, Effect, Result } from "effect"
 import type { SecurityValues } from "./security.ts"
 

@@ -1,10 +1,9 @@
 /** Loads the access rights of a process's clients from the files that its section [security] names. */
 import { X509Certificate } from "node:crypto"
-import { makeFileValue, readPem, type Tls } from "@reefkv/grpc"
-import { readTokenKeys } from "@reefkv/grpc/tokens"
-import { type Notice, Notices, namesNotice } from "@reefkv/scheduler/internal"
+import { makeFileValue, readPem, readTokenKeys, type Tls } from "@reefkv/rpc"
+import { type Notice, Notices, namesNotice } from "@reefkv/scheduler"
 import { type AccessRules, Client, Clients } from "@reefkv/server"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import type { CheckedTls } from "./checkedTls.ts"
 import { readRightsFile } from "./rightsFile.ts"

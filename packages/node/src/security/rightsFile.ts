@@ -3,10 +3,8 @@
  * client's certificate.
  */
 import { readFileSync } from "node:fs"
-import { parseTomlFile } from "@reefkv/config"
-import { CertificateGrant, Client, decodeStrictly } from "@reefkv/server"
-import { rangeTextWarning, TextError, textOfFile } from "@reefkv/wire"
-import { shownPath } from "@reefkv/wire/internal"
+import { CertificateGrant, Client, decodeStrictly, parseTomlFile } from "@reefkv/server"
+import { rangeTextWarning, shownPath, TextError, textOfFile } from "@reefkv/wire"
 
 const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Date)

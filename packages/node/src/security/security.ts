@@ -1,9 +1,9 @@
 /** Sets up TLS and access control for all ports and connections of a process, from its section [security]. */
-import { ConfigProblems, keyName, type securityKeys, type Values } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
-import { makeTls, Security, type Tls, type TlsFiles } from "@reefkv/grpc"
-import { PortAccess } from "@reefkv/server"
-import { shownPath } from "@reefkv/wire/internal"
+
+import { expandHome } from "@reefkv/base"
+import { makeTls, Security, type Tls, type TlsFiles } from "@reefkv/rpc"
+import { ConfigProblems, keyName, PortAccess, type securityKeys, type Values } from "@reefkv/server"
+import { shownPath } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import type { CheckedServer } from "./checkedTls.ts"
 import { makeClients } from "./rights.ts"

@@ -5,9 +5,9 @@
 import { X509Certificate } from "node:crypto"
 import { isIP } from "node:net"
 import { checkServerIdentity } from "node:tls"
-import type { Tls } from "@reefkv/grpc"
-import { endWarnings } from "@reefkv/grpc/internal"
-import { type Notice, Notices } from "@reefkv/scheduler/internal"
+import type { Tls } from "@reefkv/rpc"
+import { endWarnings } from "@reefkv/rpc"
+import { type Notice, Notices } from "@reefkv/scheduler"
 import { Clock, Effect, type Scope } from "effect"
 
 /** How often the files are checked, even if the process gets no requests. */

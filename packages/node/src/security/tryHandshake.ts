@@ -1,7 +1,7 @@
 /** Lets the runtime verify a certificate, in a TLS handshake of the process with itself. It opens no socket. */
 import { Duplex } from "node:stream"
 import { connect, createServer } from "node:tls"
-import type { Certificates } from "@reefkv/grpc"
+import type { Certificates } from "@reefkv/rpc"
 
 /** The bound only catches a hang. It never decides about a certificate. */
 const handshakeMsMax = 10_000

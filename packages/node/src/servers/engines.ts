@@ -1,12 +1,11 @@
 /** Selects and loads the storage engine of a server or a command. */
 
 import { resolve } from "node:path"
-import { ConfigProblems } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
-import { type EngineChoice, loadEngine as loadChoice } from "@reefkv/embedded/internal"
+import { expandHome } from "@reefkv/base"
+import { type EngineChoice, loadEngine as loadChoice } from "@reefkv/embedded"
 import type { EngineFactory } from "@reefkv/engine"
-import { engineKinds } from "@reefkv/engine/internal"
-import { findEngine } from "@reefkv/engine/internal/findEngine"
+import { engineKinds, findEngine } from "@reefkv/engine"
+import { ConfigProblems } from "@reefkv/server"
 import { Effect } from "effect"
 import { Flag } from "effect/cli"
 import { StartError, type WrittenKeys } from "../settings/command.ts"

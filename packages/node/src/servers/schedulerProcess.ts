@@ -1,16 +1,18 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
-import { ConfigProblems, type schedulerKeys, type Values } from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
-import { Security } from "@reefkv/grpc"
-import { validateSchedulerConfig } from "@reefkv/scheduler"
-import { layerNotices } from "@reefkv/scheduler/internal"
+
+import { expandHome } from "@reefkv/base"
+import { Security } from "@reefkv/rpc"
+import { layerNotices, validateSchedulerConfig } from "@reefkv/scheduler"
+import type { DashboardOptions } from "@reefkv/server"
 import {
+  ConfigProblems,
   type MemberServerOptions,
   memberServerLayerInDirectory,
   SchedulerServer,
-  schedulerServerLayerInDirectory
+  type schedulerKeys,
+  schedulerServerLayerInDirectory,
+  type Values
 } from "@reefkv/server"
-import type { DashboardOptions } from "@reefkv/server/dashboard"
 import { Effect, Layer } from "effect"
 import { makeLeaderBackup } from "../backup/leaderBackup.ts"
 import { connectKeys } from "../dashboard/connectKeys.ts"

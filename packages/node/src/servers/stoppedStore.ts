@@ -1,5 +1,5 @@
 /** Opens the data directory of a stopped store, to look into its files. No store is started. */
-import { engineOfDirectory } from "@reefkv/embedded/internal"
+import { engineOfDirectory } from "@reefkv/embedded"
 import { Effect, Layer } from "effect"
 import { StartError } from "../settings/command.ts"
 import { loadEngine } from "./engines.ts"

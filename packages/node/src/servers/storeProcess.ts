@@ -1,12 +1,19 @@
 /** The layers of one store, from its configuration: engine, scheduler client, store and servers. */
-import { ConfigProblems, type storeKeys, type Values } from "@reefkv/config"
-import { planOfMemory } from "@reefkv/config/internal"
+
+import { expandHome } from "@reefkv/base"
 import { validateStoreConfig } from "@reefkv/core"
-import { expandHome } from "@reefkv/disk/internal"
-import { layerNotices } from "@reefkv/scheduler/internal"
-import { GrpcSchedulerClient, StoreServer, type StoreServerOptions, storeServerLayerInDirectory } from "@reefkv/server"
-import { type ApiVersion, metapb } from "@reefkv/wire"
-import { Memory } from "@reefkv/wire/internal/memory"
+import { layerNotices } from "@reefkv/scheduler"
+import {
+  ConfigProblems,
+  GrpcSchedulerClient,
+  planOfMemory,
+  StoreServer,
+  type StoreServerOptions,
+  type storeKeys,
+  storeServerLayerInDirectory,
+  type Values
+} from "@reefkv/server"
+import { type ApiVersion, Memory, metapb } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
 import { layerCpuMeter } from "../runtime/cpuMeter.ts"
 import { securityLayer } from "../security/security.ts"
@@ -37,7 +44,7 @@ const makeTracer = Effect.fnUntraced(function* (endpoint: string) {
   if (!URL.canParse(endpoint)) {
     return yield* refuse(`tracing.endpoint: expected a URL such as http://127.0.0.1:4318/v1/traces, got "${endpoint}"`)
   }
-  const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/grpc/otlp"))
+  const { makeOtlpTracer } = yield* Effect.promise(() => import("@reefkv/rpc/otlp"))
   return yield* makeOtlpTracer({ url: endpoint, serviceName: "reefkv-store" })
 })
 

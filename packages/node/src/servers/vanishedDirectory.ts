@@ -4,7 +4,7 @@
  */
 import { readdir } from "node:fs/promises"
 import { basename, join, resolve } from "node:path"
-import { expandHome, isBehindBrokenLink, vanishedText } from "@reefkv/disk/internal"
+import { expandHome, isBehindBrokenLink, vanishedText } from "@reefkv/base"
 import { Cause, Effect, Predicate, type Scope } from "effect"
 import { StartError } from "../settings/command.ts"
 

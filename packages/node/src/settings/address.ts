@@ -1,7 +1,7 @@
 /** Parses `host:port` from a configuration. */
 
 import { isIPv6 } from "node:net"
-import { ConfigProblems } from "@reefkv/config"
+import { ConfigProblems } from "@reefkv/server"
 import { Effect } from "effect"
 
 export interface HostPort {

@@ -4,6 +4,7 @@
  * exits with 2.
  */
 
+import { expandHome } from "@reefkv/base"
 import {
   type Adjustment,
   ConfigProblems,
@@ -12,8 +13,7 @@ import {
   keyName,
   type Table,
   type Values
-} from "@reefkv/config"
-import { expandHome } from "@reefkv/disk/internal"
+} from "@reefkv/server"
 import { textOfFile } from "@reefkv/wire"
 import { Effect, FileSystem, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"

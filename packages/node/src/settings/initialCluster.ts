@@ -1,6 +1,7 @@
 /** The setting `server.initial-cluster`: the members of a group of schedulers, and which of them this process is. */
-import { ConfigProblems } from "@reefkv/config"
+
 import type { MemberServerOptions } from "@reefkv/server"
+import { ConfigProblems } from "@reefkv/server"
 import { Effect } from "effect"
 import { addressOf, parseAddress } from "./address.ts"
 

@@ -1,5 +1,5 @@
 /** Checks the rules between the values of a configuration section. */
-import { ConfigProblems, keyName } from "@reefkv/config"
+import { ConfigProblems, keyName } from "@reefkv/server"
 import { Effect } from "effect"
 
 /**

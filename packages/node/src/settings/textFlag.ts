@@ -1,5 +1,5 @@
 /** The flags of all commands that take text. They refuse an empty value: see `emptyValues.ts` in the package `config`. */
-import { emptyProblem, isRefusedAsEmpty } from "@reefkv/config/internal"
+import { emptyProblem, isRefusedAsEmpty } from "@reefkv/server"
 import { Config } from "effect"
 import { Flag } from "effect/cli"
 

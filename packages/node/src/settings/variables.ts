@@ -1,5 +1,5 @@
 /** The variables of settings, for the servers that have no table of configuration keys: each is obeyed or refused. */
-import { ConfigProblems } from "@reefkv/config"
+import { ConfigProblems } from "@reefkv/server"
 import { Config, Effect } from "effect"
 import { Flag } from "effect/cli"
 

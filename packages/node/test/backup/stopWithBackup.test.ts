@@ -1,6 +1,6 @@
 /** The stop of nodes with a backup, on virtual time: the real protocol and gates of the stores, in a model of a cluster. */
 import { expect, test } from "bun:test"
-import { makeNodeStops } from "@reefkv/server/internal"
+import { makeNodeStops } from "@reefkv/server"
 import { backuppb, services } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"

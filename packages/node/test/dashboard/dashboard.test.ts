@@ -1,10 +1,10 @@
 /** The dashboard of a whole cluster: a person's transaction, and what its stores say about it. */
 import { expect, test } from "bun:test"
 import { makeNetworkClient } from "@reefkv/client"
+import type { EventRow, KeyReply, KeyRequest, LiveMessage, RegionDetail } from "@reefkv/server"
 import { readEventStream } from "@reefkv/server"
-import type { EventRow, KeyReply, KeyRequest, LiveMessage, RegionDetail } from "@reefkv/server/dashboard"
 import { Deferred, Effect, Fiber, Queue } from "effect"
-import { startLocalCluster } from "../../src/index.ts"
+import { startLocalCluster } from "../../src/local/localCluster.ts"
 
 const json = <A>(url: string, body?: unknown): Effect.Effect<A> =>
   Effect.promise(async () => {

@@ -2,9 +2,11 @@
 import { expect, test } from "bun:test"
 import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { startNode } from "@reefkv/process"
-import { awaitCondition, freeAddresses, makeWorkplace } from "@reefkv/process/testing"
 import { Effect, Fiber, Logger } from "effect"
+import { startNode } from "../../src/node/startNode.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { freeAddresses } from "../../src/testing/freeAddresses.ts"
+import { makeWorkplace } from "../../src/testing/TestCluster.ts"
 
 /** The node runs until it fails or is disposed of. */
 const runNode = (directory: string, host: string, peers: ReadonlyArray<string>) => {

@@ -1,6 +1,6 @@
 /** Which processes a node is made of, and which settings it refuses. */
 import { expect, test } from "bun:test"
-import { decodeConfig, nodeKeys } from "@reefkv/config"
+import { decodeConfig, nodeKeys } from "@reefkv/server"
 import { Effect } from "effect"
 import { nodeParts } from "../../src/node/nodeParts.ts"
 

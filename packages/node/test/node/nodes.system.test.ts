@@ -4,10 +4,13 @@ import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { StoreEvents } from "@reefkv/core"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { startNode } from "@reefkv/process"
-import { awaitCondition, directoryBytes, fetchJson, makeWorkplace } from "@reefkv/process/testing"
+import { filesIn, makeCertificateSet } from "@reefkv/rpc"
 import { Effect, Exit, Fiber, Logger, Scope } from "effect"
+import { startNode } from "../../src/node/startNode.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { directoryBytes } from "../../src/testing/directoryBytes.ts"
+import { fetchJson } from "../../src/testing/httpStatus.ts"
+import { makeWorkplace } from "../../src/testing/TestCluster.ts"
 
 // Each machine is a loopback address, and each run of the tests has its own.
 const network = `127.${200 + (process.pid % 50)}.${(process.pid >> 6) % 250}.`

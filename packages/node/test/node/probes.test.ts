@@ -6,7 +6,8 @@ import { makeNodeStatus } from "../../src/node/nodeStatus.ts"
 import { openProbes } from "../../src/node/probes.ts"
 import { decodeNodeFlags } from "../../src/node/startNode.ts"
 import { parseAddress } from "../../src/settings/address.ts"
-import { awaitCondition, freeAddresses } from "../../src/testing/index.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { freeAddresses } from "../../src/testing/freeAddresses.ts"
 
 test("a node with a full disk is ready, unless it has another reason", () =>
   Effect.gen(function* () {

@@ -1,11 +1,13 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/config"
-import { awaitCondition, makeWorkplace } from "@reefkv/process/testing"
 import { SchedulerService } from "@reefkv/scheduler"
+import { decodeConfig, schedulerKeys, storeKeys } from "@reefkv/server"
 import { Context, Effect, Layer, Logger } from "effect"
-import { SchedulerServer, schedulerProcess, storeProcess } from "../../src/index.ts"
 import { makeCpuMeter } from "../../src/runtime/cpuMeter.ts"
+import { SchedulerServer, schedulerProcess } from "../../src/servers/schedulerProcess.ts"
+import { storeProcess } from "../../src/servers/storeProcess.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { makeWorkplace } from "../../src/testing/TestCluster.ts"
 
 /** The report after one second in which the thread ran for 400 ms. `files` gets the seconds since the start. */
 const reportOf = (files) => {

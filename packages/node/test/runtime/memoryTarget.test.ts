@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { ReplyMemory } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { keepMemoryTarget } from "../../src/runtime/memoryTarget.ts"

@@ -4,13 +4,21 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { type ConnectOptions, connect } from "@reefkv/client"
-import { GrpcCode, makeGrpcChannel, makeTls, Security } from "@reefkv/grpc"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { makeTokenKeys, signToken } from "@reefkv/grpc/tokens"
-import { startLocalCluster } from "@reefkv/process"
-import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+import {
+  filesIn,
+  GrpcCode,
+  makeCertificateSet,
+  makeGrpcChannel,
+  makeTls,
+  makeTokenKeys,
+  Security,
+  signToken
+} from "@reefkv/rpc"
 import { composeTimestamp, kvrpcpb, makeKeyCodec, pdpb, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { startLocalCluster } from "../../src/local/localCluster.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { quickStoreFlags } from "../../src/testing/TestCluster.ts"
 
 const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-rights-"))

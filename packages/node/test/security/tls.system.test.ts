@@ -4,10 +4,11 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect, type TlsOptions } from "@reefkv/client"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { startLocalCluster } from "@reefkv/process"
-import { awaitCondition, quickStoreFlags } from "@reefkv/process/testing"
+import { filesIn, makeCertificateSet } from "@reefkv/rpc"
 import { Effect, Exit, Scope } from "effect"
+import { startLocalCluster } from "../../src/local/localCluster.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { quickStoreFlags } from "../../src/testing/TestCluster.ts"
 
 const testTimeoutMs = 120_000
 const folder = mkdtempSync(join(tmpdir(), "reefkv-tls-"))

@@ -2,13 +2,13 @@
 import { expect, spyOn, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { connect } from "@reefkv/client"
-import { filesIn, makeCertificateSet } from "@reefkv/grpc/certificates"
-import { signToken } from "@reefkv/grpc/tokens"
-import { startLocalCluster } from "@reefkv/process"
-import { awaitCondition, makeWorkplace, quickStoreFlags } from "@reefkv/process/testing"
+import { filesIn, makeCertificateSet, signToken } from "@reefkv/rpc"
 import { toRegionBound } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { TokenTime } from "../../../server/src/access/TokenTime.ts"
+import { startLocalCluster } from "../../src/local/localCluster.ts"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { makeWorkplace, quickStoreFlags } from "../../src/testing/TestCluster.ts"
 
 const testTimeoutMs = 180_000
 const patient = { timeoutMs: testTimeoutMs, connectTimeoutMs: testTimeoutMs }

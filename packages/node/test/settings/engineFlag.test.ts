@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import * as NodeServices from "@effect/platform-node/NodeServices"
-import { nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
+import { nodeKeys, schedulerKeys, storeKeys } from "@reefkv/server"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { configCommand } from "../../src/settings/command.ts"

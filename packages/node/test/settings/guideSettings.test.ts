@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { decodeConfig, envName, keyName, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/config"
+import { decodeConfig, envName, keyName, nodeKeys, schedulerKeys, storeKeys } from "@reefkv/server"
 import { Effect, Result } from "effect"
 import { changeOf as sentByCtl } from "../../../ctl/src/commands/config.ts"
 import { configChangeOf } from "../../../server/src/pd/http/configJson.ts"

@@ -1,8 +1,10 @@
 /** Sends raw commands directly to one store, without the routing and retries of a client. */
-import { type GrpcChannel, makeGrpcChannel } from "@reefkv/grpc"
-import { awaitCondition, type StoreMember, storeRegions, type TestCluster } from "@reefkv/process/testing"
+import { type GrpcChannel, makeGrpcChannel } from "@reefkv/rpc"
 import { kvrpcpb, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { awaitCondition } from "../../src/testing/awaitCondition.ts"
+import { storeRegions } from "../../src/testing/httpStatus.ts"
+import type { StoreMember, TestCluster } from "../../src/testing/TestCluster.ts"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 

@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from "bun:test"
 import { symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { commandOf, makeWorkplace } from "../../src/testing/index.ts"
+import { commandOf } from "../../src/testing/commandOf.ts"
+import { makeWorkplace } from "../../src/testing/TestCluster.ts"
 
 test("the executable replaces today's program, also behind a link, but never that of another release", async () => {
   const before = process.env["TEST_EXECUTABLE"]

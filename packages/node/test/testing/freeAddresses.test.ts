@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "../../src/testing/freeAddresses.ts"
 
 const portsOf = (count: number) => freeAddresses(count).map((address) => Number(address.split(":")[1]))
 

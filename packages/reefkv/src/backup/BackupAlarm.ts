@@ -1,8 +1,7 @@
 /** Turns the reports of a backup into what an application sees: its status, and events. */
 
-import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
-import { terminalLine } from "@reefkv/wire"
-import { type BackupReport, causeOf, findBackupProblem } from "@reefkv/wire/internal/backupReport"
+import type { BackupStatus, OnEvent } from "@reefkv/database"
+import { type BackupReport, causeOf, findBackupProblem, terminalLine } from "@reefkv/wire"
 
 type DatabaseKind = Parameters<typeof findBackupProblem>[1]
 

@@ -1,4 +1,4 @@
-import type { ArchiveAccess, Duration } from "@reefkv/database/internal/api"
+import type { ArchiveAccess, Duration } from "@reefkv/database"
 
 /** The option `backup` of `open`. */
 export interface BackupOptions extends ArchiveAccess {

@@ -1,7 +1,7 @@
 /** Implements `CatchUp`. This file is loaded only for a directory that has a continuous backup. */
 
-import type { CatchUp } from "@reefkv/database/internal"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import type { CatchUp } from "@reefkv/database"
+import type { EmbeddedStore } from "@reefkv/embedded"
 import { Clock, Effect, References } from "effect"
 
 /**

@@ -1,7 +1,7 @@
 /** Checks the options that choose the key and the server of an archive, before the archive is opened. */
-import { checkSet } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import type { ArchiveAccess } from "@reefkv/database/internal/api"
+import { checkSet } from "@reefkv/client"
+import type { ArchiveAccess } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
 
 const isBucket = (location: string | undefined): boolean => /^s3:/i.test(location ?? "")
 

@@ -1,11 +1,9 @@
 /** Checks the option `backup` before anything is opened. */
 
-import { continuousLocation } from "@reefkv/backup/internal/location"
-import { checkOptions } from "@reefkv/client/internal"
-import { errorIn, millisOf } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
-import { parseDuration } from "@reefkv/wire/internal"
-import { backupIntervalMs, backupIntervalText, isBackupInterval } from "@reefkv/wire/internal/backupReport"
+import { continuousLocation } from "@reefkv/backup/reports"
+import { checkOptions } from "@reefkv/client"
+import { errorIn, millisOf, shown } from "@reefkv/database"
+import { backupIntervalMs, backupIntervalText, isBackupInterval, parseDuration } from "@reefkv/wire"
 import { Result } from "effect"
 import type { BackupOptions } from "./BackupOptions.ts"
 import { checkAccess, checkBucket } from "./checkAccess.ts"

@@ -1,9 +1,9 @@
 /** Makes `open` with `cluster` and a plain backup refuse a new cluster beside an archive that has data. */
-import { checkNewDatabase, connectEndpoint, hasMarks, openLocation } from "@reefkv/backup/internal"
-import { recordsOf } from "@reefkv/backup/internal/reports"
+import { checkNewDatabase, connectEndpoint, hasMarks, openLocation } from "@reefkv/backup"
+import { recordsOf } from "@reefkv/backup/reports"
 import type { Kv, NetworkClientOptions } from "@reefkv/client"
-import { endpointsOf, runCall, withSecurity } from "@reefkv/client/internal"
-import { codeOf, errorIn } from "@reefkv/database/internal"
+import { endpointsOf, runCall, withSecurity } from "@reefkv/client"
+import { codeOf, errorIn } from "@reefkv/database"
 import { Effect } from "effect"
 import type { checkBackup } from "./checkBackup.ts"
 

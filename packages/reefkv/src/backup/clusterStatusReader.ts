@@ -1,10 +1,9 @@
 /** Implements `db.backupStatus()` for a cluster. This file is imported lazily, by the first call. */
-import type { NetworkClientOptions } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
-import { runCall } from "@reefkv/client/internal"
-import type { BackupStatus } from "@reefkv/database/internal/api"
-import { makeReportReader } from "@reefkv/process/internal/backup"
-import { omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire/internal/backupReport"
+import type { NetworkClientOptions, PdClient } from "@reefkv/client"
+import { runCall } from "@reefkv/client"
+import type { BackupStatus } from "@reefkv/database"
+import { makeReportReader } from "@reefkv/node"
+import { omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire"
 import { statusOfAll } from "./BackupAlarm.ts"
 
 /** `pd` is absent if the cluster runs in this program. */
@@ -12,7 +11,7 @@ export const clusterStatusReader = async (
   options: Pick<NetworkClientOptions, "endpoints" | "keyspace" | "tls" | "token">,
   pd: PdClient | undefined
 ): Promise<() => Promise<BackupStatus | undefined>> => {
-  const reports = pd && (await runCall((await import("@reefkv/backup/internal/reports")).reportsIfPd(pd)))
+  const reports = pd && (await runCall((await import("@reefkv/backup/reports")).reportsIfPd(pd)))
   const read = reports?.all ?? (await runCall(makeReportReader(options)))
   return async () => {
     const all = await runCall(read)

@@ -1,10 +1,9 @@
 /** Implements `db.flushBackup()` for a cluster. This file is imported lazily, by the first call. */
-import { recordsOf, reportsIfPd, requestFlush } from "@reefkv/backup/internal/reports"
-import type { NetworkClientOptions } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
-import { runCall } from "@reefkv/client/internal"
-import { flushClusterBackup, makeReportReader } from "@reefkv/process/internal/backup"
-import { defaultKeyspace } from "@reefkv/wire/internal/backupReport"
+import { recordsOf, reportsIfPd, requestFlush } from "@reefkv/backup/reports"
+import type { NetworkClientOptions, PdClient } from "@reefkv/client"
+import { runCall } from "@reefkv/client"
+import { flushClusterBackup, makeReportReader } from "@reefkv/node"
+import { defaultKeyspace } from "@reefkv/wire"
 
 /** `pd` is absent if the cluster runs in this program. */
 export const flushCluster = async (options: NetworkClientOptions, pd: PdClient | undefined): Promise<void> => {

@@ -2,11 +2,10 @@
  * Reads the backup status of a directory that has had a continuous backup, but was opened without the option `backup`.
  * This file is never loaded for other directories.
  */
-import { markUnattended, readReports } from "@reefkv/backup/internal/reports"
-import { errorIn } from "@reefkv/database/internal"
-import type { BackupStatus } from "@reefkv/database/internal/api"
-import { messageOf } from "@reefkv/wire/internal"
-import { backupAsOf } from "@reefkv/wire/internal/backupReport"
+import { markUnattended, readReports } from "@reefkv/backup/reports"
+import type { BackupStatus } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
+import { backupAsOf, messageOf } from "@reefkv/wire"
 import { statusOfAll } from "./BackupAlarm.ts"
 
 /**

@@ -4,11 +4,9 @@
  */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
-import type { NetworkClientOptions } from "@reefkv/client"
-import type { PdClient } from "@reefkv/client/internal"
-import type { CatchUp } from "@reefkv/database/internal"
-import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
+import type { NetworkClientOptions, PdClient } from "@reefkv/client"
+import type { BackupStatus, CatchUp, OnEvent } from "@reefkv/database"
+import type { EmbeddedStore } from "@reefkv/embedded"
 
 export type ReadBackupStatus = () => Promise<BackupStatus | undefined>
 

@@ -3,9 +3,9 @@
  * another process, or no writer runs at all.
  */
 
-import { guarded } from "@reefkv/database/internal"
-import type { BackupStatus, OnEvent } from "@reefkv/database/internal/api"
-import { realTimers } from "@reefkv/network-client/internal"
+import { realTimers } from "@reefkv/client"
+import type { BackupStatus, OnEvent } from "@reefkv/database"
+import { guarded } from "@reefkv/database"
 import { BackupAlarm } from "./BackupAlarm.ts"
 
 const checkEveryMs = 2_000

@@ -2,7 +2,7 @@
  * Decides where a method of the adapter runs: in its own snapshot or transaction, or in the transaction that
  * better-auth has begun.
  */
-import type { Database, DatabaseTransaction, TableReader } from "@reefkv/database/internal/api"
+import type { Database, DatabaseTransaction, TableReader } from "@reefkv/database"
 import type { Id, Model, Models, Row } from "./Model.ts"
 import { asViolation } from "./violations.ts"
 

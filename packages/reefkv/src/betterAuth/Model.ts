@@ -3,7 +3,7 @@
  * their stored names here, not better-auth's logical names.
  */
 
-import { type Collection, collection } from "@reefkv/database/internal/api"
+import { type Collection, collection } from "@reefkv/database"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { BetterAuthDBSchema, DBFieldAttribute } from "better-auth/db"
 

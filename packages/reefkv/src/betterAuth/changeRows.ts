@@ -3,8 +3,9 @@
  * writes, so a refused call leaves no partial writes in the transaction, which may continue. The checks rely on
  * serializable isolation.
  */
-import { errorIn } from "@reefkv/database/internal"
-import type { DatabaseTransaction } from "@reefkv/database/internal/api"
+
+import type { DatabaseTransaction } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
 import { comparable, compare, oneOf } from "./conditions.ts"
 import { findRows } from "./findRows.ts"
 import type { Fields, Id, Model, Reference, Row } from "./Model.ts"

@@ -1,6 +1,6 @@
 /** better-auth's conditions and sort order, with the meaning that its SQL adapters give them. */
 
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn } from "@reefkv/database"
 import type { CleanedWhere } from "better-auth/adapters"
 import type { Model, Row } from "./Model.ts"
 

@@ -1,5 +1,5 @@
 /** Reads and counts the rows that match a filter. */
-import { CollectionError } from "@reefkv/database/internal/api"
+import { CollectionError } from "@reefkv/database"
 import type { Reader } from "./Access.ts"
 import { compare, type Filter, matcherOf } from "./conditions.ts"
 import { type LookUp, lookUpsOf, type Search } from "./lookUps.ts"

@@ -1,7 +1,7 @@
 /** The methods that better-auth calls. As in its SQL adapters, `update` and `delete` apply to all rows that match. */
 
-import { errorIn } from "@reefkv/database/internal"
-import type { DatabaseTransaction } from "@reefkv/database/internal/api"
+import type { DatabaseTransaction } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
 import type { CleanedWhere, CustomAdapter, JoinConfig } from "better-auth/adapters"
 import type { Access } from "./Access.ts"
 import { createRow, deleteRows, updateRows } from "./changeRows.ts"

@@ -2,7 +2,7 @@
  * The errors for violated constraints. Each has the standard SQLSTATE as its `code`, by which better-auth recognizes a
  * duplicate.
  */
-import { CollectionError } from "@reefkv/database/internal/api"
+import { CollectionError } from "@reefkv/database"
 import type { Reference } from "./Model.ts"
 
 /** Rethrows the error. A duplicate key or index value is first converted to SQL's unique violation. */

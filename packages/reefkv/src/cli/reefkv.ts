@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** `npx reefkv …`: runs a cluster, one of its processes or a server for Deno's clients, and controls clusters. */
 import { ctl } from "@reefkv/ctl"
-import { whyNodeIsTooOld } from "@reefkv/database/internal"
+import { whyNodeIsTooOld } from "@reefkv/database"
 import {
   dashboardCommand,
   furtherStoreCommand,
@@ -9,7 +9,7 @@ import {
   runProcess,
   schedulerCommand,
   storeCommand
-} from "@reefkv/process"
+} from "@reefkv/node"
 import { Command } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { kvConnect } from "./kvConnect.ts"

@@ -1,7 +1,7 @@
 /** Runs a command, such as the tests of a project, for which a cluster was started. */
 import type { ChildProcess } from "node:child_process"
 import { constants } from "node:os"
-import { StartError } from "@reefkv/process"
+import { StartError } from "@reefkv/node"
 import { spawn } from "cross-spawn"
 import { Effect, Schema } from "effect"
 

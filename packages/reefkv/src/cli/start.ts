@@ -6,30 +6,24 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { expandHome } from "@reefkv/base"
 import { txnFirstLabel } from "@reefkv/ctl"
 import {
-  type EventLine,
-  expandHome,
-  loadEngine,
-  Shell,
-  StartError,
-  schedulerEventLine,
-  startLocalCluster,
-  storeDirectory,
-  storeEventLine
-} from "@reefkv/process"
-import {
-  ConfigProblems,
   engineFlag,
   insecureFlag,
+  loadEngine,
   readSharedConfig,
   refuseVariables,
+  Shell,
+  StartError,
   settingVariables,
   sharedConfigFlag,
+  startLocalCluster,
+  storeDirectory,
   textFlag
-} from "@reefkv/process/internal"
-import { terminalLine } from "@reefkv/wire"
-import { unprotectedAddress, unprotectedText } from "@reefkv/wire/internal"
+} from "@reefkv/node"
+import { ConfigProblems, type EventLine, schedulerEventLine, storeEventLine } from "@reefkv/server"
+import { terminalLine, unprotectedAddress, unprotectedText } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"

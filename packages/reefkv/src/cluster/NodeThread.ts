@@ -6,11 +6,11 @@
 
 import { existsSync } from "node:fs"
 import type { Worker } from "node:worker_threads"
-import { errorIn } from "@reefkv/database/internal"
-import type { KvError, OnEvent } from "@reefkv/database/internal/api"
-import { startThread } from "@reefkv/disk/internal"
-import { isEngineKind } from "@reefkv/engine/internal"
-import { batchSize } from "@reefkv/wire/internal/memory"
+import { startThread } from "@reefkv/base"
+import type { KvError, OnEvent } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
+import { isEngineKind } from "@reefkv/engine"
+import { batchSize } from "@reefkv/wire"
 import { answerFor, withoutFunction } from "./credentialCalls.ts"
 import type { FromNode, NodeStart, ToNode } from "./messages.ts"
 

@@ -7,8 +7,7 @@
  * state.
  */
 import { createHash } from "node:crypto"
-import { errorIn, print } from "@reefkv/database/internal"
-import { KvError, type OnEvent } from "@reefkv/database/internal/api"
+import { errorIn, KvError, type OnEvent, print } from "@reefkv/database"
 import { loadClaimNode, type NodeClaim, type NodeRecord, readRecord } from "./claimNode.ts"
 import type { NodeStart } from "./messages.ts"
 import { NodeThread } from "./NodeThread.ts"

@@ -7,8 +7,8 @@
  */
 import { existsSync, readFileSync, rmdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { errorIn } from "@reefkv/database/internal"
-import { codeOf, ensureFile, lockDescriptor, makeDirectory, writeWholeFile } from "@reefkv/disk/internal"
+import { codeOf, ensureFile, lockDescriptor, makeDirectory, writeWholeFile } from "@reefkv/base"
+import { errorIn } from "@reefkv/database"
 import { runtimeProblem } from "@reefkv/engine"
 
 export interface NodeRecord {
@@ -61,7 +61,7 @@ const takeDescriptorLock: TakeLock = (path) => {
 }
 
 const loadLock = (): Promise<TakeLock> =>
-  import("@reefkv/process/internal/lock").then(
+  import("@reefkv/node").then(
     ({ takeMarkedLock }): TakeLock => {
       // Check the runtime first, because this lock uses SQLite, which would crash an old runtime.
       const problem = runtimeProblem()

@@ -2,8 +2,7 @@
  * The last step of `open`: connects to the cluster, and retries until a deadline. The cluster was ready before, but it
  * may have lost its leader since, or another process may be taking over the node.
  */
-import { errorIn } from "@reefkv/database/internal"
-import { KvError, type OnEvent } from "@reefkv/database/internal/api"
+import { errorIn, KvError, type OnEvent } from "@reefkv/database"
 import type { SharedNode } from "./SharedNode.ts"
 
 /**

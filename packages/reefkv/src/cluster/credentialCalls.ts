@@ -3,7 +3,7 @@
  * so the node's thread asks the application's thread to call it.
  */
 import type { MessagePort } from "node:worker_threads"
-import type { S3Credentials } from "@reefkv/database/internal/errors"
+import type { S3Credentials } from "@reefkv/database"
 import type { CredentialsAnswer, FromNode, NodeStart, ToNode } from "./messages.ts"
 
 export const withoutFunction = (start: NodeStart): NodeStart => {

@@ -1,8 +1,8 @@
 /** What the application's thread and the node's thread send to each other. */
 
-import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database/internal/api"
-import type { ReplicationReport } from "@reefkv/process"
-import type { MemoryPlan } from "@reefkv/wire/internal/memory"
+import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database"
+import type { ReplicationReport } from "@reefkv/node"
+import type { MemoryPlan } from "@reefkv/wire"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 
 /** Settings of `reefkv node`, by the names of their flags. */

@@ -2,8 +2,9 @@
  * Shares one node per directory within a process, and stops it when its last user releases it. A module that is
  * hot-reloaded can therefore open its node again.
  */
-import { errorIn } from "@reefkv/database/internal"
-import type { KvError, OnEvent } from "@reefkv/database/internal/api"
+
+import type { KvError, OnEvent } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
 import type { NodeStart } from "./messages.ts"
 import { flagsText, SharedNode } from "./SharedNode.ts"
 

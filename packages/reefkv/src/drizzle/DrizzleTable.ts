@@ -1,6 +1,6 @@
 /** The type of a collection's table. It repeats for the compiler what `layoutOf` and `cellOf` do at run time. */
-import type { NewRowOf, RowKeyOf, RowOf } from "@reefkv/database/internal/api"
-import type { SqlCollection } from "@reefkv/sql/internal/api"
+import type { NewRowOf, RowKeyOf, RowOf } from "@reefkv/database"
+import type { SqlCollection } from "@reefkv/sql"
 import type { BuildColumns, NotNull } from "drizzle-orm"
 import type { ConvertCustomConfig, SQLiteCustomColumnBuilder, SQLiteTableWithColumns } from "drizzle-orm/sqlite-core"
 

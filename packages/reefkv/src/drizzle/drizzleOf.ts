@@ -1,7 +1,7 @@
 /** Connects Drizzle's proxy driver for SQLite to `reefkv/sql`. */
-import { checkOptions } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import type { Sql, SqlResult, SqlStatement } from "@reefkv/sql/internal/api"
+import { checkOptions } from "@reefkv/client"
+import { errorIn } from "@reefkv/database"
+import type { Sql, SqlResult, SqlStatement } from "@reefkv/sql"
 import type { Logger } from "drizzle-orm"
 import { drizzle, type SqliteRemoteDatabase } from "drizzle-orm/sqlite-proxy"
 import { exactQuery, parseNested } from "./nestedRows.ts"

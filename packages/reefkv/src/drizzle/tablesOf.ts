@@ -1,8 +1,7 @@
 /** Makes Drizzle's tables from collections, and converts the values of their columns. */
-import { errorIn } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
-import { type Cell, type Column, cellOf, layoutOf, timestampOf } from "@reefkv/sql/internal"
-import type { ColumnType, SqlCollection, SqlTable } from "@reefkv/sql/internal/api"
+import { errorIn, shown } from "@reefkv/database"
+import type { ColumnType, SqlCollection, SqlTable } from "@reefkv/sql"
+import { type Cell, type Column, cellOf, layoutOf, timestampOf } from "@reefkv/sql"
 import { customType, type SQLiteColumnBuilderBase, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import type { DrizzleTable } from "./DrizzleTable.ts"
 

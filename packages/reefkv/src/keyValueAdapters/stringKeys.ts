@@ -1,8 +1,7 @@
 /** Deletes rows by key prefix, in collections whose key is a single string. */
 
-import { afterDeletes, compoundWriteOf, pageBytesMax, textsWith } from "@reefkv/database/internal"
-import type { Database, DatabaseTransaction } from "@reefkv/database/internal/api"
-import { encodeValue, packKey } from "@reefkv/format"
+import type { Database, DatabaseTransaction } from "@reefkv/database"
+import { afterDeletes, compoundWriteOf, encodeValue, packKey, pageBytesMax, textsWith } from "@reefkv/database"
 
 /** The most rows that one transaction deletes. */
 const deletedAtOnce = 256

@@ -12,9 +12,8 @@
  * has none; then it fails if another write has changed its keys since. So a later write of the same key has a later one.
  */
 import { randomUUID } from "node:crypto"
-import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client/facade"
-import { type Changes, changesUnder, pageBytesMax, realClock } from "@reefkv/database/internal"
-import { join, packKey } from "@reefkv/format"
+import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client"
+import { type Changes, changesUnder, join, packKey, pageBytesMax, realClock } from "@reefkv/database"
 import { compareBytes, denokv } from "@reefkv/wire"
 import { calculate } from "./arithmetic.ts"
 import { isArithmetic, VERSIONSTAMP_BYTES } from "./requests.ts"

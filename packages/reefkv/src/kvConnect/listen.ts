@@ -2,7 +2,7 @@
 import { createServer as createHttp1, type IncomingMessage, type ServerResponse } from "node:http"
 import { createServer as createHttp2, type Http2ServerRequest, type Http2ServerResponse } from "node:http2"
 import { type AddressInfo, createServer, type Socket } from "node:net"
-import { DescriptorRoom } from "@reefkv/disk/internal"
+import { DescriptorRoom } from "@reefkv/base"
 
 export type Request = IncomingMessage | Http2ServerRequest
 export type Response = ServerResponse | Http2ServerResponse

@@ -1,7 +1,7 @@
 /** The options of `open`, and how they are read from its arguments. */
-import { checkOptions, isOfCallback } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import { shownType } from "@reefkv/wire/internal"
+import { checkOptions, isOfCallback } from "@reefkv/client"
+import { errorIn } from "@reefkv/database"
+import { shownType } from "@reefkv/wire"
 import type { BackupOptions } from "../backup/BackupOptions.ts"
 import type { ClusterOptions } from "../cluster/ClusterOptions.ts"
 import type { CommonOptions } from "./CommonOptions.ts"

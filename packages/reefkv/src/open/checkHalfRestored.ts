@@ -3,12 +3,11 @@
  * a user began the restore, the directory opens so that `db.restore` can continue, and the client refuses other calls.
  */
 
-import { runCall } from "@reefkv/client/internal"
-import { errorIn } from "@reefkv/database/internal"
-import type { OnEvent } from "@reefkv/database/internal/api"
-import type { EmbeddedStore } from "@reefkv/embedded/internal"
-import { pdpb } from "@reefkv/wire"
-import { restoreRecordName } from "@reefkv/wire/internal"
+import { runCall } from "@reefkv/client"
+import type { OnEvent } from "@reefkv/database"
+import { errorIn } from "@reefkv/database"
+import type { EmbeddedStore } from "@reefkv/embedded"
+import { pdpb, restoreRecordName } from "@reefkv/wire"
 import { Effect } from "effect"
 
 const markName = restoreRecordName()

@@ -1,6 +1,6 @@
 /** Opens the store of an embedded database. Import this file lazily, so that a program which only connects loads no store. */
-import type { OnEvent } from "@reefkv/database/internal/api"
-import { type EmbeddedOptions, openStore } from "@reefkv/embedded/internal"
+import type { OnEvent } from "@reefkv/database"
+import { type EmbeddedOptions, openStore } from "@reefkv/embedded"
 
 /** Reports the store's warnings as events. Without a listener of the program, some stay in the store's log on stderr. */
 export const openEmbeddedStore = (

@@ -1,8 +1,8 @@
 /** Opens a database on a cluster: as one of its nodes, or as a client. */
 import type { NetworkClientOptions } from "@reefkv/client"
-import { connectStore, type PdClient, planOfOption, runCall } from "@reefkv/client/internal"
-import { clusterLeaseMs, makeDatabase } from "@reefkv/database/internal"
-import type { Database, OnEvent } from "@reefkv/database/internal/api"
+import { connectStore, type PdClient, planOfOption, runCall } from "@reefkv/client"
+import type { Database, OnEvent } from "@reefkv/database"
+import { clusterLeaseMs, makeDatabase } from "@reefkv/database"
 import { clusterReader } from "../backup/statusReaders.ts"
 import type { ClusterOptions } from "../cluster/ClusterOptions.ts"
 import type { ConnectOptions } from "./ConnectOptions.ts"

@@ -1,9 +1,9 @@
 /** Opens a database whose store runs in this process, in a directory or in memory. */
 import { existsSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { planOfOption, runCall } from "@reefkv/client/internal"
-import { embeddedLeaseMs, errorIn, makeDatabase, makeRealClock } from "@reefkv/database/internal"
-import type { Database, OnEvent } from "@reefkv/database/internal/api"
+import { planOfOption, runCall } from "@reefkv/client"
+import type { Database, OnEvent } from "@reefkv/database"
+import { embeddedLeaseMs, errorIn, makeDatabase, makeRealClock } from "@reefkv/database"
 import { withoutBackup } from "../backup/statusReaders.ts"
 import { checkHalfRestored } from "./checkHalfRestored.ts"
 import { guardStore } from "./guardStore.ts"

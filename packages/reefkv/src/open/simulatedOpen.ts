@@ -1,6 +1,6 @@
 /** Lets `open` and `connect` find a running simulation without importing its code. */
-import type { LocalProcess } from "@reefkv/client/internal"
-import type { Database } from "@reefkv/database/internal/api"
+import type { LocalProcess } from "@reefkv/client"
+import type { Database } from "@reefkv/database"
 import type { CommonOptions } from "./CommonOptions.ts"
 
 /**

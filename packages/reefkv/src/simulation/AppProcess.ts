@@ -5,9 +5,9 @@
  *     ▲             │
  *     └─ kill, or an uncaught error that a fault explains
  */
-import { checkNotLazy } from "@reefkv/client/internal"
-import { type Database, KvError } from "@reefkv/database/internal/api"
-import { Host, type Rng } from "@reefkv/sim-world/internal"
+import { checkNotLazy } from "@reefkv/client"
+import { type Database, KvError } from "@reefkv/database"
+import { Host, type Rng } from "@reefkv/sim"
 import { errorName, errorText, isError } from "./describeValue.ts"
 import { Incarnation, type Owner, passingReasons, type Surroundings } from "./Incarnation.ts"
 import { narrated } from "./narrated.ts"

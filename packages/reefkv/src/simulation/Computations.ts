@@ -5,7 +5,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import type { Transform } from "node:stream"
-import { realTimers } from "@reefkv/network-client/internal"
+import { realTimers } from "@reefkv/client"
 import type { AnyFunction } from "./Patches.ts"
 import type { UnseenWork, WorkKind } from "./unseenWork.ts"
 

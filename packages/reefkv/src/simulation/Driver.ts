@@ -8,8 +8,8 @@
  * of the test runner interleave.
  */
 import { AsyncLocalStorage } from "node:async_hooks"
-import { enterProcess, type LocalProcess } from "@reefkv/client/internal"
-import { type Rng, Trace, World } from "@reefkv/sim-world/internal"
+import { enterProcess, type LocalProcess } from "@reefkv/client"
+import { type Rng, Trace, World } from "@reefkv/sim"
 import type { Computations } from "./Computations.ts"
 import type { RandomBytes } from "./RandomBytes.ts"
 import type { SimulationErrorReason } from "./SimulationError.ts"

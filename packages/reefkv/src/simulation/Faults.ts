@@ -11,17 +11,10 @@
  * test/mistakes.
  */
 
-import { shapeKey } from "@reefkv/format"
-import type { BatchedReply, BatchedRequest } from "@reefkv/network-client/internal"
-import {
-  type Cluster,
-  type Host,
-  type LateEvent,
-  LateRequests,
-  type Rng,
-  type WireTap
-} from "@reefkv/sim-world/internal"
-import { asksForOnePhase } from "@reefkv/wire/internal"
+import type { BatchedReply, BatchedRequest } from "@reefkv/client"
+import { shapeKey } from "@reefkv/database"
+import { type Cluster, type Host, type LateEvent, LateRequests, type Rng, type WireTap } from "@reefkv/sim"
+import { asksForOnePhase } from "@reefkv/wire"
 import type { AppProcess } from "./AppProcess.ts"
 import { BusyIds } from "./BusyIds.ts"
 import { drawClockLags } from "./clockLags.ts"

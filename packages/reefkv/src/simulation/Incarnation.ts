@@ -1,9 +1,17 @@
 /** One start of a simulated process, until it is killed: its database, its timers, and what it is waiting for. */
-import type { Store } from "@reefkv/client/facade"
-import { type LocalProcess, makeKv, makePaced } from "@reefkv/client/internal"
-import { guarded, type Messages, makeClock, makeDatabase } from "@reefkv/database/internal"
-import { type Consumer, type Database, type DatabaseEvent, KvError } from "@reefkv/database/internal/api"
-import { type Cluster, type Host, makeSimClients, type Rng, type WireTap } from "@reefkv/sim-world/internal"
+import type { Store } from "@reefkv/client"
+import { type LocalProcess, makeKv, makePaced } from "@reefkv/client"
+import {
+  type Consumer,
+  type Database,
+  type DatabaseEvent,
+  guarded,
+  KvError,
+  type Messages,
+  makeClock,
+  makeDatabase
+} from "@reefkv/database"
+import { type Cluster, type Host, makeSimClients, type Rng, type WireTap } from "@reefkv/sim"
 import { Cause, Exit, Scope } from "effect"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import { type SimulatedOpen, simulatedOpenOf } from "../open/simulatedOpen.ts"

@@ -7,8 +7,8 @@
  * 3. The process is killed, so the pending work is never done, and nothing retries it.
  */
 
-import { shapeKey } from "@reefkv/format"
-import type { BatchedRequest } from "@reefkv/network-client/internal"
+import type { BatchedRequest } from "@reefkv/client"
+import { shapeKey } from "@reefkv/database"
 import { collectionKeyOf } from "./clusterFaults.ts"
 import type { FaultActions } from "./FaultActions.ts"
 import type { Incarnation, OpenBody } from "./Incarnation.ts"

@@ -5,7 +5,7 @@
  * program may call it only in the first run.
  */
 
-import { type Database, KvError } from "@reefkv/database/internal/api"
+import { type Database, KvError } from "@reefkv/database"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import { Driver } from "./Driver.ts"
 import { Incarnation } from "./Incarnation.ts"

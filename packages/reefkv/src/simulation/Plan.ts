@@ -1,8 +1,7 @@
 /** Checks the options of `simulate`, and fills in their defaults. */
-import { checkOptions } from "@reefkv/client/internal"
-import { clusterLeaseMs, errorIn, millisOf } from "@reefkv/database/internal"
-import { shown } from "@reefkv/format"
-import type { Cluster } from "@reefkv/sim-world/internal"
+import { checkOptions } from "@reefkv/client"
+import { clusterLeaseMs, errorIn, millisOf, shown } from "@reefkv/database"
+import type { Cluster } from "@reefkv/sim"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 import type { FaultOptions, ProcessFunction, SimulateOptions } from "./SimulateOptions.ts"
 

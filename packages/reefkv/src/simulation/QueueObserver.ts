@@ -3,9 +3,9 @@
  * and does not appear in the story.
  */
 
-import type { Messages } from "@reefkv/database/internal"
-import { type Database, KvError } from "@reefkv/database/internal/api"
-import { epochUnixMs, Host } from "@reefkv/sim-world/internal"
+import type { Messages } from "@reefkv/database"
+import { type Database, KvError } from "@reefkv/database"
+import { epochUnixMs, Host } from "@reefkv/sim"
 import { errorText } from "./describeValue.ts"
 import { Incarnation, type Surroundings } from "./Incarnation.ts"
 

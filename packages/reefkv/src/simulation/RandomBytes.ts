@@ -4,7 +4,7 @@
  * So each combination of request size and virtual time has its own random stream, and `Math.random` has a separate
  * stream.
  */
-import type { Rng, World } from "@reefkv/sim-world/internal"
+import type { Rng, World } from "@reefkv/sim"
 
 /** A request of at least this size counts as refilling a pool if an earlier run has filled the same buffer. */
 const poolBytesMin = 256

@@ -1,6 +1,6 @@
 /** The options and the result of `simulate`. */
 
-import type { Database, Duration } from "@reefkv/database/internal/api"
+import type { Database, Duration } from "@reefkv/database"
 import type { CommonOptions } from "../open/CommonOptions.ts"
 
 /** The second argument of every function that `simulate` runs. */

@@ -3,7 +3,7 @@
  * during a pause. Programs rely on the order of their timers, so an event is not tied to one timer: each event fires
  * the earliest timer that is due.
  */
-import type { Host } from "@reefkv/sim-world/internal"
+import type { Host } from "@reefkv/sim"
 
 export interface Timer {
   /** The timer's sequence number within its process. */

@@ -1,5 +1,5 @@
 /** Draws the clock skews of a run. */
-import { Rng, type World } from "@reefkv/sim-world/internal"
+import { Rng, type World } from "@reefkv/sim"
 
 /**
  * The possible differences between the fastest and the slowest clock, each with its weight. The largest exceeds a lease

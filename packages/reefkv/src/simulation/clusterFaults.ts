@@ -1,5 +1,5 @@
 /** The faults of the cluster itself. A cluster of three stores survives each of them, so the application only sees delays. */
-import type { Cluster, Host, Rng } from "@reefkv/sim-world/internal"
+import type { Cluster, Host, Rng } from "@reefkv/sim"
 import { makeKeyCodec } from "@reefkv/wire"
 
 export interface ClusterFault {

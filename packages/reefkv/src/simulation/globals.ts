@@ -5,7 +5,7 @@
 import nodeCrypto from "node:crypto"
 import nodeTimers from "node:timers"
 import nodeTimerPromises from "node:timers/promises"
-import { realTimers } from "@reefkv/network-client/internal"
+import { realTimers } from "@reefkv/client"
 import { Computations } from "./Computations.ts"
 import { Driver, type Running } from "./Driver.ts"
 import { errorText } from "./describeValue.ts"

@@ -3,9 +3,17 @@
  * is added to the story when it ends, with its result. Only the methods that run a function of the application get
  * special handling; all other methods are treated alike.
  */
-import { checkNotLazy } from "@reefkv/client/internal"
-import { defaultLease, type Messages, millisOf } from "@reefkv/database/internal"
-import { type Consumer, type Database, type Duration, type Job, KvError } from "@reefkv/database/internal/api"
+import { checkNotLazy } from "@reefkv/client"
+import {
+  type Consumer,
+  type Database,
+  type Duration,
+  defaultLease,
+  type Job,
+  KvError,
+  type Messages,
+  millisOf
+} from "@reefkv/database"
 import { Driver } from "./Driver.ts"
 import { describeArguments, describeValue, errorName } from "./describeValue.ts"
 import type { Incarnation, OpenBody, OpenCall } from "./Incarnation.ts"

@@ -4,8 +4,8 @@
  *   start the cluster ─▶ setup ─▶ processes and workers, under faults, until the work is done ─▶ stop the workers ─▶ check
  */
 import { inspect, types } from "node:util"
-import { loadChanges, loadCronLibrary, loadIndexCheck } from "@reefkv/database/internal"
-import { Livelock } from "@reefkv/sim-world/internal"
+import { loadChanges, loadCronLibrary, loadIndexCheck } from "@reefkv/database"
+import { Livelock } from "@reefkv/sim"
 import { AppProcess, hasPassingCause, type Main, type Role } from "./AppProcess.ts"
 import { Driver, Failure } from "./Driver.ts"
 import { describeTime, errorText } from "./describeValue.ts"

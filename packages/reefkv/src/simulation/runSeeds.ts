@@ -1,6 +1,6 @@
 /** Runs the seeds of a simulation, and makes sure that its verdict can be repeated. */
 import { stripVTControlCharacters } from "node:util"
-import { print } from "@reefkv/database/internal"
+import { print } from "@reefkv/database"
 import { terminalText } from "@reefkv/wire"
 import { runAndBlameClocks, type Verdict } from "./blameClocks.ts"
 import type { Failure } from "./Driver.ts"

@@ -1,5 +1,5 @@
 /** The entry of the simulation. It imports the simulator only when it is called. */
-import { areTimersFaked, errorIn, refuseOldNode } from "@reefkv/database/internal"
+import { areTimersFaked, errorIn, refuseOldNode } from "@reefkv/database"
 import { removeLeftovers } from "./Patches.ts"
 import type { SimulateOptions, SimulationReport } from "./SimulateOptions.ts"
 

@@ -1,5 +1,7 @@
 /** The cluster of a simulation: three stores and a scheduler. */
-import { Cluster, type ClusterOptions, defaultStoreConfig } from "@reefkv/sim-world/internal"
+
+import { defaultStoreConfig } from "@reefkv/core"
+import { Cluster, type ClusterOptions } from "@reefkv/sim"
 import { isVoter } from "@reefkv/wire"
 import type { Driver } from "./Driver.ts"
 

@@ -1,7 +1,7 @@
 /** The timers of Node, Bun and Deno on virtual time: those with callbacks, and those of `node:timers/promises`. */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { promisify } from "node:util"
-import { realTimers } from "@reefkv/network-client/internal"
+import { realTimers } from "@reefkv/client"
 import type { Running } from "./Driver.ts"
 import { loopTickMs, type Timer } from "./Timers.ts"
 

@@ -13,8 +13,8 @@
  * A handler must not throw for an invalid request; it fails the call.
  */
 
+import type { ReplyAccount } from "@reefkv/wire"
 import { type Codec, decode, encodeBorrowed, type Method, WireError } from "@reefkv/wire"
-import type { ReplyAccount } from "@reefkv/wire/internal/replies"
 import { GrpcCode } from "./GrpcStatus.ts"
 
 /** The properties of a call other than its messages. */

@@ -9,9 +9,8 @@
  */
 import { createServer, type Server as NetServer, Socket } from "node:net"
 import type { Duplex } from "node:stream"
-import { DescriptorRoom } from "@reefkv/disk/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
-import { processReplies, type ReplyMemory } from "@reefkv/wire/internal/replies"
+import { DescriptorRoom } from "@reefkv/base"
+import { Memory, processReplies, type ReplyMemory } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import type { Binding, Call } from "./Binding.ts"
 import { Calls } from "./Calls.ts"

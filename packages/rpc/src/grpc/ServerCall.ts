@@ -14,8 +14,7 @@
  * compressed.
  */
 
-import { requestTooLarge } from "@reefkv/wire"
-import { type ReplyAccount, stalledText, type WaitEnd, waitersText } from "@reefkv/wire/internal/replies"
+import { type ReplyAccount, requestTooLarge, stalledText, type WaitEnd, waitersText } from "@reefkv/wire"
 import type { Binding, Call, Flow, Inbound, Outbound, Reply, Sink } from "./Binding.ts"
 import { codeTrailer, drainHeader } from "./drain.ts"
 import { GrpcCode } from "./GrpcStatus.ts"

@@ -1,6 +1,6 @@
 /** Reads the request headers of a gRPC call: its content type, timeout, metadata and compression. */
 import { gunzipSync, inflateSync } from "node:zlib"
-import type { ReplyAccount, ReplyClient } from "@reefkv/wire/internal/replies"
+import type { ReplyAccount, ReplyClient } from "@reefkv/wire"
 import type { Call } from "./Binding.ts"
 import type { HeaderList } from "./http2/HpackDecoder.ts"
 

@@ -2,7 +2,7 @@
  * Reserves memory for unary responses whose size is known only when the handler has its result. A response is encoded
  * only after the memory is reserved.
  */
-import { type Reservation, SMALL_REPLY_BYTES, type WaitEnd, waitersText } from "@reefkv/wire/internal/replies"
+import { type Reservation, SMALL_REPLY_BYTES, type WaitEnd, waitersText } from "@reefkv/wire"
 import { type Call, type Outbound, type Reply, unary } from "./Binding.ts"
 import { GrpcCode } from "./GrpcStatus.ts"
 

@@ -5,7 +5,7 @@
  * On Deno the user agent begins with `Deno`. That is a workaround for Deno 2.9, whose process can crash when its HTTP/2
  * client reads a GOAWAY frame (denoland/deno#36788). A stopping server closes such a connection without sending GOAWAY.
  */
-import { RELEASE } from "@reefkv/wire/internal"
+import { RELEASE } from "@reefkv/wire"
 import type { HeaderList } from "./http2/HpackDecoder.ts"
 
 const denoPrefix = "Deno "

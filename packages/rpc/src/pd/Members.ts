@@ -1,7 +1,8 @@
 /** What a connection knows of the cluster: its id, the addresses of its members, and the order in which to ask them. */
-import type { GrpcError } from "@reefkv/grpc"
+
 import type { ClusterId, pdpb } from "@reefkv/wire"
 import { Result } from "effect"
+import type { GrpcError } from "../grpc/GrpcStatus.ts"
 import { addressOf, isAddress } from "./address.ts"
 import type { MemberReport } from "./NoLeader.ts"
 

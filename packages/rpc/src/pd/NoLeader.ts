@@ -1,7 +1,8 @@
 /** Why a search has found no leader: what each member that was asked has said. */
-import type { GrpcError } from "@reefkv/grpc"
+
 import type { ClusterId } from "@reefkv/wire"
 import { Data } from "effect"
+import type { GrpcError } from "../grpc/GrpcStatus.ts"
 
 export type MemberReport = { readonly address: string } & (
   | {

@@ -13,10 +13,10 @@
  * If a search finds only followers, and the leader that they name does not answer, calls go through a follower that can
  * reach the leader.
  */
-import { GrpcCode, GrpcError, isDenial } from "@reefkv/grpc"
-import { type ClusterId, pdpb, services } from "@reefkv/wire"
-import { CallerId } from "@reefkv/wire/internal/CallerId"
+
+import { CallerId, type ClusterId, pdpb, services } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Exit, FiberSet, Scope } from "effect"
+import { GrpcCode, GrpcError, isDenial } from "../grpc/GrpcStatus.ts"
 import { addressOf, isAddress } from "./address.ts"
 import { endingWith, type PdChannel, throughFollower } from "./leaderChannel.ts"
 import { Members, type MembersAnswer } from "./Members.ts"

@@ -1,7 +1,7 @@
 /** Classifies the errors of calls to a scheduler. */
-import { GrpcCode, type GrpcError } from "@reefkv/grpc"
-import { isOverLimit } from "@reefkv/wire"
-import { saysNotLeader, saysWrongCluster } from "@reefkv/wire/internal"
+
+import { isOverLimit, saysNotLeader, saysWrongCluster } from "@reefkv/wire"
+import { GrpcCode, type GrpcError } from "../grpc/GrpcStatus.ts"
 
 /** The member does not lead, and has not run the request. */
 export const isNotLeader = ({ message }: GrpcError): boolean => saysNotLeader(message)

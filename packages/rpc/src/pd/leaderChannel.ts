@@ -1,6 +1,8 @@
 /** The channel that callers get for the leader. */
-import { type GrpcChannel, GrpcCode, GrpcError } from "@reefkv/grpc"
+
 import { Effect } from "effect"
+import type { GrpcChannel } from "../grpc/GrpcChannel.ts"
+import { GrpcCode, GrpcError } from "../grpc/GrpcStatus.ts"
 
 /** A channel to one member: a GrpcChannel, or a link of the simulator. */
 export type PdChannel = Pick<GrpcChannel, "address" | "unary" | "bidi">

@@ -1,8 +1,11 @@
 import { expect, jest, spyOn, test } from "bun:test"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { GrpcCode, makeGrpcChannel, makeGrpcServer, unary } from "../src/index.ts"
-import { Keepalive, probePath } from "../src/Keepalive.ts"
+import { unary } from "../../src/grpc/Binding.ts"
+import { makeGrpcChannel } from "../../src/grpc/GrpcChannel.ts"
+import { makeGrpcServer } from "../../src/grpc/GrpcServer.ts"
+import { GrpcCode } from "../../src/grpc/GrpcStatus.ts"
+import { Keepalive, probePath } from "../../src/grpc/Keepalive.ts"
 
 test.each([
   ["a silent server, for which no caller waits", 0, () => false, 1],

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { once } from "node:events"
 import { connect } from "node:http2"
 import { Effect } from "effect"
-import { makeGrpcServer } from "../src/index.ts"
+import { makeGrpcServer } from "../../src/grpc/GrpcServer.ts"
 
 test.each([
   ["grpc-go/1.60.0", true],

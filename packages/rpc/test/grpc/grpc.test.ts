@@ -3,23 +3,17 @@ import * as http2 from "node:http2"
 import { connect } from "node:net"
 import { health, kvrpcpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope } from "effect"
-import { version } from "../../../package.json"
-import { freePort } from "../../process/src/testing/freeAddresses.ts"
-import { drainOptions } from "../src/drain.ts"
-import {
-  type Binding,
-  bidi,
-  clientStream,
-  GrpcCode,
-  type GrpcError,
-  makeEffectBinder,
-  makeGrpcChannel,
-  makeGrpcServer,
-  makeHealth,
-  makeTokenSource,
-  Security,
-  unary
-} from "../src/index.ts"
+import { version } from "../../../../package.json"
+import { freePort } from "../../../node/src/testing/freeAddresses.ts"
+import { type Binding, bidi, clientStream, unary } from "../../src/grpc/Binding.ts"
+import { drainOptions } from "../../src/grpc/drain.ts"
+import { makeEffectBinder } from "../../src/grpc/effectHandlers.ts"
+import { makeGrpcChannel } from "../../src/grpc/GrpcChannel.ts"
+import { makeGrpcServer } from "../../src/grpc/GrpcServer.ts"
+import { GrpcCode, type GrpcError } from "../../src/grpc/GrpcStatus.ts"
+import { makeHealth } from "../../src/grpc/Health.ts"
+import { Security } from "../../src/grpc/tls/Tls.ts"
+import { makeTokenSource } from "../../src/grpc/tls/TokenSource.ts"
 
 const { Tikv, Health } = services
 

@@ -7,21 +7,13 @@ import { expect, test } from "bun:test"
 import type { Socket } from "node:net"
 import { type Codec, encode, kvrpcpb, services, tikvpb, WireError } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Scope } from "effect"
-import { scaled } from "../../process/src/testing/deadlines.ts"
-import { channelWindowBytes } from "../src/GrpcChannel.ts"
-import {
-  bidi,
-  clientStream,
-  type GrpcChannel,
-  GrpcCode,
-  type GrpcError,
-  listenTcp,
-  makeEffectBinder,
-  makeGrpcChannel,
-  makeGrpcServer,
-  makeHealth,
-  unary
-} from "../src/index.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
+import { bidi, clientStream, unary } from "../../src/grpc/Binding.ts"
+import { makeEffectBinder } from "../../src/grpc/effectHandlers.ts"
+import { channelWindowBytes, type GrpcChannel, makeGrpcChannel } from "../../src/grpc/GrpcChannel.ts"
+import { listenTcp, makeGrpcServer } from "../../src/grpc/GrpcServer.ts"
+import { GrpcCode, type GrpcError } from "../../src/grpc/GrpcStatus.ts"
+import { makeHealth } from "../../src/grpc/Health.ts"
 import { turn } from "./support/frames.ts"
 
 const { Health, Tikv } = services

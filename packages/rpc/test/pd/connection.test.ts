@@ -1,10 +1,11 @@
 /** The search for the leader among fake members, on virtual time. */
 import { expect, test } from "bun:test"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
 import { pdpb } from "@reefkv/wire"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { defaultPdTimes, foreignMember, makePdConnection } from "../src/index.ts"
+import { GrpcCode, GrpcError } from "../../src/grpc/GrpcStatus.ts"
+import { foreignMember } from "../../src/pd/NoLeader.ts"
+import { defaultPdTimes, makePdConnection } from "../../src/pd/PdConnection.ts"
 
 const { attemptMs, patienceMs, refreshMs } = defaultPdTimes
 const [a, b, c] = ["a:1", "b:1", "c:1"]

@@ -6,7 +6,7 @@
  * elements by one, which copies 8 bytes per region.
  */
 
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow } from "@reefkv/wire"
 import type { RegionInfo } from "./RegionInfo.ts"
 
 /** An empty end key is +∞. */

@@ -1,4 +1,4 @@
-import type { BackupReport } from "@reefkv/wire/internal/backupReport"
+import type { BackupReport } from "@reefkv/wire"
 import type { Effect } from "effect"
 import type { SchedulerError } from "../common/SchedulerError.ts"
 

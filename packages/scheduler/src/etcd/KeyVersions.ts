@@ -13,8 +13,7 @@
  * failed write may still have reached the disk, and the next write must correct that.
  */
 
-import { mvccpb } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow, mvccpb } from "@reefkv/wire"
 import { isTombstone } from "../records/changesRecord.ts"
 import { includes, type KeyRange, nameOf } from "./KeyRange.ts"
 

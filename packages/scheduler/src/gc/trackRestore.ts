@@ -2,8 +2,7 @@
  * Tracks in memory whether a restore into the cluster is unfinished, so that the status and the calls of an embedded store
  * need not read the disk.
  */
-import { pdpb } from "@reefkv/wire"
-import { restoreRecordName } from "@reefkv/wire/internal"
+import { pdpb, restoreRecordName } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 import type { UpdateBackupState } from "./backupState.ts"
 

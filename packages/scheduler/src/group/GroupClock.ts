@@ -14,9 +14,10 @@
  *
  * A member whose own clock is close to the result uses its own clock, which has no error from network delay.
  */
-import { notableGapMs } from "@reefkv/scheduler/internal"
+
 import type { grouppb } from "@reefkv/wire"
 import { type Clock, Effect } from "effect"
+import { notableGapMs } from "../time/gap.ts"
 import type { GroupLinks } from "./GroupLinks.ts"
 
 /** Two clocks agree if they differ by at most this much, plus the errors of their readings. */

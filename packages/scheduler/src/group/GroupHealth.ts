@@ -3,21 +3,15 @@
  * disk and its links as a store does, and the Hello responses carry these reports. So every member judges all members
  * continuously, and a new leader has a verdict from the start.
  */
-import {
-  type Fault,
-  type Floors,
-  faultProblems,
-  type Named,
-  type Notice,
-  nameProblems,
-  noticeProblems,
-  type Problem,
-  type Subject,
-  unmeasuredProblems,
-  Verdict
-} from "@reefkv/scheduler/internal/health"
+
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
+import type { Problem } from "../contract/Problem.ts"
+import type { Fault, Floors, Subject } from "../health/Fault.ts"
+import type { Notice } from "../health/Notices.ts"
+import { Verdict } from "../health/Verdict.ts"
+import { faultProblems, type Named, noticeProblems, unmeasuredProblems } from "../problems/faultProblems.ts"
+import { nameProblems } from "../problems/nameProblems.ts"
 import type { GroupLinks } from "./GroupLinks.ts"
 import type { GroupView } from "./GroupView.ts"
 

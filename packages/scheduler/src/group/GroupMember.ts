@@ -7,14 +7,16 @@
  * 4. When the scope of `start` closes, the member transfers the leadership. Its links must stay open until then.
  */
 
+import { mayBeFailedRead } from "@reefkv/base"
 import type { RouterService, StoreStartError } from "@reefkv/core"
-import { isFailedRead, readEngine } from "@reefkv/core/internal"
+import { isFailedRead, readEngine } from "@reefkv/core"
 import { Engine, RaftLog } from "@reefkv/engine"
-import { mayBeFailedRead } from "@reefkv/engine/internal"
-import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
-import { damageNotice, Notices } from "@reefkv/scheduler/internal"
 import type { ClusterId, grouppb, StoreId } from "@reefkv/wire"
 import { Cause, Context, Deferred, Effect, Fiber, type Scope } from "effect"
+import type { SchedulerError } from "../common/SchedulerError.ts"
+import type { SchedulerServiceShape } from "../contract/SchedulerService.ts"
+import { damageNotice } from "../health/damageNotice.ts"
+import { Notices } from "../health/Notices.ts"
 import { discover } from "./discover.ts"
 import type { GroupHealth } from "./GroupHealth.ts"
 import { GroupError, helloIntervalMs } from "./GroupLinks.ts"

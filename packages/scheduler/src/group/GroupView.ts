@@ -1,8 +1,8 @@
 /** What one member knows of the group: its members, their addresses, which of them answer, and which leads. */
 import type { RouterService } from "@reefkv/core"
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
-import type { Problem } from "@reefkv/scheduler"
+import { confStateOf, isQuorum } from "@reefkv/core"
 import { type grouppb, metapb } from "@reefkv/wire"
+import type { Problem } from "../contract/Problem.ts"
 import { helloIntervalMs, helloTimeoutMs, isNewer, type Member, plainMember } from "./GroupLinks.ts"
 import { emptyRoster, type Roster, regionId } from "./records.ts"
 

@@ -11,11 +11,11 @@
  */
 
 import type { RouterService, WriteCommand } from "@reefkv/core"
-import { isFailedRead } from "@reefkv/core/internal"
+import { isFailedRead } from "@reefkv/core"
 import type { EngineError } from "@reefkv/engine"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { EMPTY, isVoter } from "@reefkv/wire"
 import { Cause, Deferred, Effect, Exit, Latch, Scope, Semaphore } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import { LeaderState, Tenure } from "./LeaderState.ts"
 import { regionId } from "./records.ts"
 import { errorText, headerIn } from "./replica.ts"

@@ -4,9 +4,9 @@
  * members vote.
  */
 import type { AdminRequest, RouterService } from "@reefkv/core"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import { helloTimeoutMs, type Member, seatText } from "./GroupLinks.ts"
 import type { Write } from "./Leadership.ts"
 import type { LocalMember } from "./LocalMember.ts"

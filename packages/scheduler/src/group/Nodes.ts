@@ -3,9 +3,12 @@
  * node. So whether a node is being removed, and where it is located, are derived from the state and labels of its
  * stores. That also works for nodes of earlier releases.
  */
-import type { SchedulerConfig, StoreStatus } from "@reefkv/scheduler"
-import { crowding, failureDomainsOf, isAway, isExtra } from "@reefkv/scheduler/internal"
+
 import { metapb, type StoreId } from "@reefkv/wire"
+import { isAway, isExtra } from "../cluster/extras.ts"
+import { crowding, failureDomainsOf } from "../cluster/locations.ts"
+import type { SchedulerConfig } from "../config/SchedulerConfig.ts"
+import type { StoreStatus } from "../contract/SchedulerService.ts"
 
 const { Tombstone, Up } = metapb.StoreState
 

@@ -1,8 +1,9 @@
 /** The checks before a member's files are opened. They only read, so a refused start changes no byte. */
 import type { Peek } from "@reefkv/engine"
-import { admitScheduler, peekRecords, type SchedulerOptions } from "@reefkv/scheduler"
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
+import { peekRecords } from "../records/persist.ts"
+import { admitScheduler, type SchedulerOptions } from "../Scheduler.ts"
 import { askAround, askPeers, checkRound } from "./askPeers.ts"
 import { GroupError, type GroupLinks, type Seat } from "./GroupLinks.ts"
 import { whyNotSeat } from "./LocalMember.ts"

@@ -3,7 +3,7 @@
  * its start.
  */
 import type { ClusterId, grouppb } from "@reefkv/wire"
-import { tooOldText } from "@reefkv/wire/internal"
+import { tooOldText } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { GroupError, type GroupLinks, helloTimeoutMs, type Seat } from "./GroupLinks.ts"
 import { addressesIn, bothLists, isListed, whyListIsWrong } from "./peerLists.ts"

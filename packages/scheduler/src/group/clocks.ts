@@ -1,7 +1,8 @@
 /** A leader reads the members' clocks before it opens its term, and reports the clocks that are wrong. */
-import type { Problem } from "@reefkv/scheduler"
-import { gapText } from "@reefkv/scheduler/internal"
+
 import { Effect } from "effect"
+import type { Problem } from "../contract/Problem.ts"
+import { gapText } from "../time/gap.ts"
 import { helloTimeoutMs, type Member } from "./GroupLinks.ts"
 import type { LocalMember } from "./LocalMember.ts"
 

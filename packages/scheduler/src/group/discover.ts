@@ -17,10 +17,11 @@
  * group serves only when a majority has its founding on disk, and these members then answer that they know a group.
  */
 import type { EngineError } from "@reefkv/engine"
-import { makeCommandLog, randomClusterId, type SchedulerError } from "@reefkv/scheduler"
-import { takeOver } from "@reefkv/scheduler/internal"
 import type { ClusterId } from "@reefkv/wire"
 import { Clock, Effect, Result } from "effect"
+import type { SchedulerError } from "../common/SchedulerError.ts"
+import { randomClusterId, takeOver } from "../records/identity.ts"
+import { makeCommandLog } from "../records/persist.ts"
 import { askAround, askPeers, checkRound, silenceText } from "./askPeers.ts"
 import { GroupError, helloIntervalMs, removedError } from "./GroupLinks.ts"
 import type { LocalMember } from "./LocalMember.ts"

@@ -1,9 +1,9 @@
 /** Recovers a group that has permanently lost its majority: one member removes all others without a quorum. */
 import type { RouterService } from "@reefkv/core"
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+import { confStateOf, isQuorum } from "@reefkv/core"
 import { epochOf, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import { regionId } from "./records.ts"
 

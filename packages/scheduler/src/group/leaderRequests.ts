@@ -1,7 +1,8 @@
 /** The requests that change the group. Only the leader serves them; other members fail with "not leader". */
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
+
 import { grouppb } from "@reefkv/wire"
 import { Effect } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import type { Leadership } from "./Leadership.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import type { Membership } from "./Membership.ts"

@@ -5,12 +5,12 @@
  *   raft    · group/self       Identity: local to this directory
  *   default · group/members    Roster: replicated
  */
-import { putPreparedStore } from "@reefkv/core"
-import { readRegionState } from "@reefkv/core/internal"
+import { putPreparedStore, readRegionState } from "@reefkv/core"
 import { type EngineService, type Peek, WriteBatch } from "@reefkv/engine"
-import { deleteIdentity, type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { type ClusterId, metapb } from "@reefkv/wire"
 import { Effect, Schema } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
+import { deleteIdentity } from "../records/persist.ts"
 import { GroupError, type Member } from "./GroupLinks.ts"
 
 /** The id of the group's only region, which covers all keys and never splits. */

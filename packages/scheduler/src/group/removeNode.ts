@@ -6,16 +6,13 @@
  * 2. The node is removed from the scheduler group (votes.ts), and its stores become tombstones.
  * 3. The node learns this from the answer to its next Join request, and exits.
  */
-import {
-  type SchedulerError,
-  type SchedulerServiceShape,
-  type StoreStatus,
-  schedulerError,
-  votersAmong
-} from "@reefkv/scheduler"
-import { failureDomainsOf } from "@reefkv/scheduler/internal"
+
 import type { StoreId } from "@reefkv/wire"
 import { Effect } from "effect"
+import { failureDomainsOf } from "../cluster/locations.ts"
+import { votersAmong } from "../cluster/replicaCounts.ts"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
+import type { SchedulerServiceShape, StoreStatus } from "../contract/SchedulerService.ts"
 import type { GroupView, MemberStatus } from "./GroupView.ts"
 import { hostOf, isTombstone, isUp, isWorking, Nodes, nodeOf } from "./Nodes.ts"
 import { domainsNeeded } from "./zones.ts"

@@ -15,9 +15,9 @@ import {
   Transport,
   type TransportService
 } from "@reefkv/core"
-import { schedulerError } from "@reefkv/scheduler"
 import { type ClusterId, metapb } from "@reefkv/wire"
 import { Context, Effect, Layer, type Scope, Stream } from "effect"
+import { schedulerError } from "../common/SchedulerError.ts"
 import { regionId } from "./records.ts"
 
 const mib = 1024 * 1024

@@ -1,16 +1,12 @@
 /** Starts the scheduler for one term. It reads this member's copy of the records, and writes through Raft. */
 import type { WriteCommand } from "@reefkv/core"
-import {
-  batchOf,
-  type CommandLog,
-  makeCommandLog,
-  makeScheduler,
-  type SchedulerServiceShape,
-  skipLostWindows
-} from "@reefkv/scheduler"
-import { findDamage } from "@reefkv/scheduler/internal"
-import { foldProblems } from "@reefkv/scheduler/internal/health"
 import { Clock, Effect, type Scope } from "effect"
+import type { SchedulerServiceShape } from "../contract/SchedulerService.ts"
+import { foldProblems } from "../problems/foldProblems.ts"
+import { skipLostWindows } from "../records/identity.ts"
+import { batchOf, type CommandLog, makeCommandLog } from "../records/persist.ts"
+import { findDamage } from "../records/verifyRecords.ts"
+import { makeScheduler } from "../Scheduler.ts"
 import { clockProblems, readClocks } from "./clocks.ts"
 import type { LocalMember } from "./LocalMember.ts"
 import { type Membership, makeMembership, type TermInputs, tendIntervalMs } from "./Membership.ts"

@@ -16,9 +16,9 @@
  */
 
 import type { RouterService } from "@reefkv/core"
-import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { Effect } from "effect"
+import { type SchedulerError, schedulerError } from "../common/SchedulerError.ts"
 import { isWithinShare, standIn } from "./extraSeats.ts"
 import { helloIntervalMs, type Member } from "./GroupLinks.ts"
 import type { MemberStatus } from "./GroupView.ts"

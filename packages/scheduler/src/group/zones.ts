@@ -1,6 +1,7 @@
 /** Spreads the scheduler group's voters over failure domains by the location labels, as replicas are spread. */
-import { type Problem, problemSeverities } from "@reefkv/scheduler"
-import { failureDomainsOf } from "@reefkv/scheduler/internal"
+
+import { failureDomainsOf } from "../cluster/locations.ts"
+import { type Problem, problemSeverities } from "../contract/Problem.ts"
 import type { MemberStatus } from "./GroupView.ts"
 import { isUp, type Nodes } from "./Nodes.ts"
 

@@ -6,7 +6,7 @@
  * A merge is registered as the operator of its source region, and also reserves its target region.
  */
 import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
-import { doubledMs } from "@reefkv/wire/internal"
+import { doubledMs } from "@reefkv/wire"
 import type { Influence, OperatorKind, RunningOperators } from "../cluster/ClusterView.ts"
 import { catchUpOf, describeCatchUp } from "../cluster/catchUps.ts"
 import { confVerOf, covers, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"

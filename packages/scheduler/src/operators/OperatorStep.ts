@@ -3,8 +3,7 @@
  * done, whether it may be sent, by how much it raises conf_ver, and its pdpb message. They use the region as last reported.
  */
 
-import { eraftpb, findPeer, isLearner, metapb, pdpb, type StoreId } from "@reefkv/wire"
-import { counted } from "@reefkv/wire/internal"
+import { counted, eraftpb, findPeer, isLearner, metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { covers, isInJoint, isPending, isVoter, type RegionInfo, versionOf } from "../cluster/RegionInfo.ts"
 import type { OperatorStep, ReplicaId } from "../contract/OperatorStep.ts"
 

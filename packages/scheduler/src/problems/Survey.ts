@@ -1,6 +1,5 @@
 /** The input of `findProblems`, and the facts that its checks share. */
-import type { StoreId } from "@reefkv/wire"
-import type { BackupReport } from "@reefkv/wire/internal/backupReport"
+import type { BackupReport, StoreId } from "@reefkv/wire"
 import type { RegionInfo } from "../cluster/RegionInfo.ts"
 import { votersAmong } from "../cluster/replicaCounts.ts"
 import { isOffline, type StoreInfo } from "../cluster/StoreInfo.ts"

@@ -3,12 +3,7 @@
  * known stores and regions. An empty result means that all is well.
  */
 
-import {
-  defaultKeyspace,
-  findBackupProblem,
-  omittedKeyspace,
-  reportsOfKeyspace
-} from "@reefkv/wire/internal/backupReport"
+import { defaultKeyspace, findBackupProblem, omittedKeyspace, reportsOfKeyspace } from "@reefkv/wire"
 import { isTombstone } from "../cluster/StoreInfo.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { gapAdvice, gapText, notableGapMs } from "../time/gap.ts"

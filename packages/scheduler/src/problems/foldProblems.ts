@@ -3,7 +3,7 @@
  * scheduler, and replicas that are down.
  */
 
-import { allowsRestart } from "@reefkv/wire/internal"
+import { allowsRestart } from "@reefkv/wire"
 import type { Problem, ProblemKind } from "../contract/Problem.ts"
 import { hostOf, thisMachine } from "./machineRisks.ts"
 

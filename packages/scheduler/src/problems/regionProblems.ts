@@ -6,7 +6,7 @@
  * joint state this must hold for the old and for the new voters. The quorum cannot be judged from the region's own
  * heartbeats, because a region without a quorum has no leader that sends them.
  */
-import { confStateOf, isQuorum } from "@reefkv/core/internal/quorum"
+import { confStateOf, isQuorum } from "@reefkv/core"
 import type { metapb, pdpb, RegionId, StoreId } from "@reefkv/wire"
 import { isVoter, type RegionInfo } from "../cluster/RegionInfo.ts"
 import { isDamagedPeer, isForgottenPeer, isTombstone, type StoreInfo } from "../cluster/StoreInfo.ts"

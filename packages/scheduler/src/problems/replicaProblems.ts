@@ -1,5 +1,5 @@
 /** The texts and advice for regions whose replicas are unavailable, damaged or too few. */
-import { isSalvageable } from "@reefkv/engine/internal"
+import { isSalvageable } from "@reefkv/engine"
 import type { StoreId } from "@reefkv/wire"
 import { count, listOf } from "../common/words.ts"
 import type { Problem } from "../contract/Problem.ts"

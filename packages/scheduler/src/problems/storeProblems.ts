@@ -1,5 +1,5 @@
 /** The texts and advice for stores that are silent or unknown, share an address, or are too few. */
-import { counted } from "@reefkv/wire/internal"
+import { counted } from "@reefkv/wire"
 import { duration, listOf } from "../common/words.ts"
 import type { Problem } from "../contract/Problem.ts"
 import { problem } from "./problem.ts"

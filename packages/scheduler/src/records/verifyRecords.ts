@@ -6,8 +6,14 @@
  * it skips all ids that it can have allocated. An outdated limit of timestamps does no harm unless the clock was set
  * back, because timestamps follow the clock.
  */
-import { allFamilies, type EngineError, type EngineService } from "@reefkv/engine"
-import { resumedCheck, type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
+import {
+  allFamilies,
+  type EngineError,
+  type EngineService,
+  resumedCheck,
+  type VerifyOptions,
+  verifyRows
+} from "@reefkv/engine"
 import { Deferred, Effect } from "effect"
 import type { SchedulerError } from "../common/SchedulerError.ts"
 import type { IdAllocator } from "./IdAllocator.ts"

@@ -4,8 +4,7 @@
  * epoch that the scheduler knows.
  */
 
-import { type metapb, pdpb, type RegionId } from "@reefkv/wire"
-import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
+import { type metapb, pdpb, type RegionId, SPLIT_KEYS_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { isOnTikv } from "../cluster/abilities.ts"
 import { checkRegionShape, epochText, judgeHeartbeat, metaChanged } from "../cluster/heartbeat.ts"

@@ -7,7 +7,7 @@ import {
   parseBackupReport,
   replacedBy,
   reportKey
-} from "@reefkv/wire/internal/backupReport"
+} from "@reefkv/wire"
 import { Effect, Result, Semaphore } from "effect"
 import { schedulerError } from "../common/SchedulerError.ts"
 import type { BackupReports } from "../contract/BackupReports.ts"

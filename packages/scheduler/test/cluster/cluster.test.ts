@@ -12,7 +12,7 @@ import {
   type StoreInfo,
   saysDamaged
 } from "../../src/cluster/StoreInfo.ts"
-import { defaultSchedulerConfig } from "../../src/index.ts"
+import { defaultSchedulerConfig } from "../../src/config/SchedulerConfig.ts"
 import {
   bootstrap,
   bytes,

@@ -6,7 +6,7 @@ import { expect, test } from "bun:test"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import type { EtcdService } from "../../src/index.ts"
+import type { EtcdService } from "../../src/etcd/EtcdService.ts"
 import { answerText, EtcdModel, eventTexts, keyText, type ModelOp, requestOp } from "../etcdModel.ts"
 import { bytes, MemoryDisk, run, startScheduler } from "../support.ts"
 

@@ -6,7 +6,7 @@ import { pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { expiredMsMax, graceMs } from "../../src/gc/backupState.ts"
-import { makeSingleStoreScheduler } from "../../src/index.ts"
+import { makeSingleStoreScheduler } from "../../src/singleStore.ts"
 import { bootstrap, MemoryDisk, run, startScheduler } from "../support.ts"
 
 const startSingle = Effect.fnUntraced(function* (disk: MemoryDisk) {

@@ -7,8 +7,10 @@ import { Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import * as fc from "fast-check"
 import { reportIntervalMs } from "../../src/gc/AutomaticGc.ts"
+import { SAVED_SAFE_POINT_KEY } from "../../src/gc/savedSafePoint.ts"
 import { TimestampRanges } from "../../src/gc/TimestampRanges.ts"
-import { isRisk, makeScheduler, SAVED_SAFE_POINT_KEY } from "../../src/index.ts"
+import { isRisk } from "../../src/problems/machineRisks.ts"
+import { makeScheduler } from "../../src/Scheduler.ts"
 import { bootstrap, bytes, MemoryDisk, makeStore, refusalOf, run } from "../support.ts"
 
 const minute = 60_000

@@ -2,7 +2,9 @@ import { describe, expect, test } from "bun:test"
 import { composeTimestamp, etcdserverpb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { nullKeyspaceId, type SchedulerError, type SchedulerServiceShape } from "../../src/index.ts"
+import type { SchedulerError } from "../../src/common/SchedulerError.ts"
+import type { SchedulerServiceShape } from "../../src/contract/SchedulerService.ts"
+import { nullKeyspaceId } from "../../src/keyspaces/Keyspaces.ts"
 import { bootstrap, bytes, MemoryDisk, refusalOf, run, startScheduler } from "../support.ts"
 
 const forever = 2n ** 63n - 1n

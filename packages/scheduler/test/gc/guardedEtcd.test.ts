@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { etcdPrefixOf } from "../../src/gc/Scopes.ts"
-import { SAVED_SAFE_POINT_KEY } from "../../src/index.ts"
+import { SAVED_SAFE_POINT_KEY } from "../../src/gc/savedSafePoint.ts"
 import { idOfKeyspace } from "../../src/keyspaces/Keyspaces.ts"
 import { bootstrap, bytes, MemoryDisk, run, startScheduler } from "../support.ts"
 

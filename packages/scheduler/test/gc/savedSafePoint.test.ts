@@ -3,8 +3,9 @@ import { Engine } from "@reefkv/engine"
 import { MemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp, etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { makeScheduler, SAVED_SAFE_POINT_KEY } from "../../src/index.ts"
+import { SAVED_SAFE_POINT_KEY } from "../../src/gc/savedSafePoint.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
+import { makeScheduler } from "../../src/Scheduler.ts"
 import { bootstrap, bytes, MemoryDisk, run } from "../support.ts"
 
 const key = bytes(SAVED_SAFE_POINT_KEY)

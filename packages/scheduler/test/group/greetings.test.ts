@@ -2,8 +2,8 @@ import { expect, test } from "bun:test"
 import { grouppb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { GroupView } from "../src/GroupView.ts"
-import { greetOthers } from "../src/greet.ts"
+import { GroupView } from "../../src/group/GroupView.ts"
+import { greetOthers } from "../../src/group/greet.ts"
 
 const memberOf = (id) => ({ id, name: `m${id}`, address: `m${id}:2379` })
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { LeaderState, Tenure } from "../src/LeaderState.ts"
+import { LeaderState, Tenure } from "../../src/group/LeaderState.ts"
 
 const serve = (state, raftTerm) => {
   const tenure = new Tenure()

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { GroupView } from "../src/GroupView.ts"
+import { GroupView } from "../../src/group/GroupView.ts"
 
 test("a silent member's advice names the command that removes it", () => {
   const members = [1, 2, 3].map((id) => ({ id, name: `m${id}`, address: `m${id}:2379` }))

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { healthySuccessor, successorOf } from "../src/successor.ts"
+import { healthySuccessor, successorOf } from "../../src/group/successor.ts"
 
 /** Member 1 leads, and member 2 has a longer log than member 3. */
 const view = {

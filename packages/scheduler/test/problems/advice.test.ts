@@ -1,7 +1,6 @@
 /** Each piece of advice is given only in the situation in which it helps. */
 import { describe, expect, test } from "bun:test"
-import { metapb } from "@reefkv/wire"
-import { allowsRestart } from "@reefkv/wire/internal"
+import { allowsRestart, metapb } from "@reefkv/wire"
 import { reliefOf } from "../../src/balancers/freeSpace.ts"
 import { type ProblemKind, problemSeverities } from "../../src/contract/Problem.ts"
 import { findProblems } from "../../src/problems/findProblems.ts"

@@ -1,10 +1,11 @@
 /** A continuous backup cannot stand still unnoticed: the scheduler keeps its last report, also over a restart. */
 import { expect, test } from "bun:test"
 import { MemoryEngine } from "@reefkv/engine-memory"
-import { parseBackupReport } from "@reefkv/wire/internal/backupReport"
+import { parseBackupReport } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { isRisk, makeScheduler } from "../../src/index.ts"
+import { isRisk } from "../../src/problems/machineRisks.ts"
+import { makeScheduler } from "../../src/Scheduler.ts"
 import { bootstrap, MemoryDisk, run } from "../support.ts"
 
 const beganMs = 1_000_000_000

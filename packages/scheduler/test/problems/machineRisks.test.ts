@@ -1,7 +1,11 @@
 import { expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
-import { findReplicaRisks, findSchedulerRisks } from "../../src/index.ts"
-import { findReplicaCountRisks, isFragile } from "../../src/problems/index.ts"
+import {
+  findReplicaCountRisks,
+  findReplicaRisks,
+  findSchedulerRisks,
+  isFragile
+} from "../../src/problems/machineRisks.ts"
 
 const addresses = (hosts) => hosts.split(" ").map((host, i) => `${host}:${2000 + i}`)
 const storesOn = (hosts) => addresses(hosts).map((address, i) => metapb.Store.create({ id: i + 1, address }))

@@ -1,14 +1,15 @@
 /** The disk of a scheduler without a group has lost a write. */
 import { expect, test } from "bun:test"
-import { Engine, EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import { damagedRange, unreadableRange } from "@reefkv/engine/internal"
+import { damagedRange, Engine, EngineError, type EngineService, unreadableRange, WriteBatch } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { EMPTY, pdpb } from "@reefkv/wire"
 import { Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { makeScheduler, makeSingleStoreScheduler } from "../../src/index.ts"
-import { layerNotices, untilRecordsDamaged } from "../../src/internal/index.ts"
+import { layerNotices } from "../../src/health/Notices.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
+import { untilRecordsDamaged } from "../../src/records/verifyRecords.ts"
+import { makeScheduler } from "../../src/Scheduler.ts"
+import { makeSingleStoreScheduler } from "../../src/singleStore.ts"
 import { bootstrap, run } from "../support.ts"
 
 const mismatch = damagedRange("default", { start: EMPTY, end: EMPTY }, "expected 9 rows, found 8")

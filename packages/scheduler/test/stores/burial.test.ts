@@ -6,7 +6,8 @@ import { metapb } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { schedulerError } from "../../src/common/SchedulerError.ts"
-import { makeCommandLog, makeScheduler } from "../../src/index.ts"
+import { makeCommandLog } from "../../src/records/persist.ts"
+import { makeScheduler } from "../../src/Scheduler.ts"
 import {
   FakeCluster,
   heartbeatOf,

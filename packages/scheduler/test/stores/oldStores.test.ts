@@ -1,8 +1,7 @@
 /** Stores of releases that may not run beside this one. */
 import { expect, test } from "bun:test"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
-import { metapb } from "@reefkv/wire"
-import { RELEASE } from "@reefkv/wire/internal"
+import { metapb, RELEASE } from "@reefkv/wire"
 import { Effect } from "effect"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { MemoryDisk, makeRegion, makeStore, refusalOf, run, startScheduler, statsOf } from "../support.ts"

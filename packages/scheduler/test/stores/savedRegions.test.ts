@@ -4,7 +4,7 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import { Cluster } from "../../src/cluster/Cluster.ts"
 import { unreportedRegion } from "../../src/cluster/RegionInfo.ts"
-import { makeCommandLog } from "../../src/index.ts"
+import { makeCommandLog } from "../../src/records/persist.ts"
 import { loadRegions } from "../../src/state/savedRegions.ts"
 import { MemoryDisk, makeRegion, run } from "../support.ts"
 

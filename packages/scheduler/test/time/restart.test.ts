@@ -5,7 +5,7 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { makeSingleStoreScheduler } from "../../src/index.ts"
+import { makeSingleStoreScheduler } from "../../src/singleStore.ts"
 import { MemoryDisk, refusalOf, run } from "../support.ts"
 
 const hour = 3_600_000

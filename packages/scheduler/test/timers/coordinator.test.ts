@@ -2,7 +2,8 @@ import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import type { SchedulerConfig, SchedulerEvent } from "../../src/index.ts"
+import type { SchedulerConfig } from "../../src/config/SchedulerConfig.ts"
+import type { SchedulerEvent } from "../../src/contract/SchedulerEvent.ts"
 import {
   bootstrap,
   bytes,

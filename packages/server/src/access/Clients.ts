@@ -3,9 +3,8 @@
  * only the token counts, so that a program whose certificate has many rights can restrict itself to fewer.
  */
 import type { KeyObject } from "node:crypto"
-import { tokenHeader } from "@reefkv/grpc"
-import { verifyToken } from "@reefkv/grpc/tokens"
-import { messageOf } from "@reefkv/wire/internal"
+import { tokenHeader, verifyToken } from "@reefkv/rpc"
+import { messageOf } from "@reefkv/wire"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { Client, certificateText } from "./Client.ts"
 import { Claims, decode, decodeStrictly, Grant } from "./Grant.ts"

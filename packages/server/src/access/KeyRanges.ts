@@ -1,7 +1,6 @@
 /** Sets of keys, made of ranges: a key or a range is found by binary search. */
 
-import { compareBytes, compareEnds, EMPTY, type KeyRange } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { compareBytes, compareEnds, EMPTY, firstNotBelow, type KeyRange } from "@reefkv/wire"
 
 export class KeyRanges {
   /**

@@ -6,7 +6,7 @@
  * and its TTL clock until the first response arrives. The TTL clock alone is not enough: on a machine that started with
  * a slow clock it deliberately stays behind, so that no key expires early.
  */
-import { notableGapMs } from "@reefkv/scheduler/internal"
+import { notableGapMs } from "@reefkv/scheduler"
 
 export class TokenTime {
   private ownMs: () => number

@@ -2,7 +2,7 @@
  * Refuses calls that a client may not make. A stream is checked again for each message in both directions: its client's token can
  * expire, and rights can change.
  */
-import { type Binding, type Call, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/grpc"
+import { type Binding, type Call, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/rpc"
 import type { Level } from "./Client.ts"
 import type { Caller, Clients } from "./Clients.ts"
 import { isClientsRead, levelOf } from "./methodLevels.ts"

@@ -1,6 +1,6 @@
 /**
- * The keys of collections, queues, counters and locks, as far as rights need them. `format/src/layout.ts` defines them, and a server
- * does not import that package; `reefkv/test/namedRights.system.test.ts` uses both together.
+ * The keys of collections, queues, counters and locks, as far as rights need them. `database/src/format/layout.ts` defines them, and a server
+ * does not import that package; `tests/product/namedRights.system.test.ts` uses both together.
  *
  * Some keys belong to a collection or a counter, but lie among those of all others. A client has the same right for such a key as
  * for its owner:

@@ -1,5 +1,5 @@
 /** The configuration keys for the continuous backup, used by nodes and schedulers. None of them holds a secret. */
-import { backupIntervalMs } from "@reefkv/wire/internal/backupReport"
+import { backupIntervalMs } from "@reefkv/wire"
 import { durationMs, flag, list, text } from "./key.ts"
 
 export const backupKeys = {

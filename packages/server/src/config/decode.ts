@@ -4,7 +4,7 @@
  * value. A flag overrides the environment, the environment overrides the file, and the file overrides the default.
  */
 
-import { wrapWords } from "@reefkv/wire/internal"
+import { wrapWords } from "@reefkv/wire"
 import { Effect, Result, Schema } from "effect"
 import type { Given, Key } from "./key.ts"
 import { planOfKeys } from "./memoryKeys.ts"

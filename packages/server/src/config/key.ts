@@ -2,8 +2,8 @@
  * Defines a configuration key: its type, default and description. The TOML keys, the environment variables, the flags
  * and the example file are all derived from tables of such keys.
  */
-import { counted, parseDuration, unitMs } from "@reefkv/wire/internal"
-import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { counted, parseDuration, unitMs } from "@reefkv/wire"
+import { parseSize } from "@reefkv/wire/parseSize"
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
 
 /** The values of the keys that the user has set in one section. */

@@ -1,14 +1,7 @@
 /** The key `storage.memory`, and the keys whose defaults are derived from it. */
 import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
-import {
-  batchSize,
-  containerPlan,
-  type MemoryPlan,
-  memoryBytesMin,
-  planFor,
-  tooLittleText
-} from "@reefkv/wire/internal/memory"
-import { parseSize } from "@reefkv/wire/internal/parseSize"
+import { batchSize, containerPlan, type MemoryPlan, memoryBytesMin, planFor, tooLittleText } from "@reefkv/wire"
+import { parseSize } from "@reefkv/wire/parseSize"
 import { Schema } from "effect"
 import { type Given, type Key, missingUnitFor, readBy } from "./key.ts"
 

@@ -1,9 +1,8 @@
 /** The configuration keys of a store. [raftstore] has the fields of StoreConfig, with its defaults. */
 
 import { completeStoreConfig, defaultStoreConfig as d, type StoreConfig } from "@reefkv/core"
-import { engineKinds } from "@reefkv/engine/internal"
-import { findEngine } from "@reefkv/engine/internal/findEngine"
-import { usualCacheBytes } from "@reefkv/wire/internal/memory"
+import { engineKinds, findEngine } from "@reefkv/engine"
+import { usualCacheBytes } from "@reefkv/wire"
 import { choice, durationMs, following, type Given, integer, type Key, list, pairs, sizeBytes, text } from "./key.ts"
 import { memoryKey, planOfKeys, withinMemory } from "./memoryKeys.ts"
 import { securityKeys } from "./securityKeys.ts"

@@ -10,8 +10,7 @@
  * at most `columnsMax` × 2 × `rangesMax` ranges, some ten megabytes.
  */
 import type { RegionStatus } from "@reefkv/scheduler"
-import { boundText, compareBytes, compareEnds, copyBytes } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { boundText, compareBytes, compareEnds, copyBytes, firstNotBelow } from "@reefkv/wire"
 import type { Heat } from "../contract/dashboard.ts"
 
 export const columnMs = 15_000

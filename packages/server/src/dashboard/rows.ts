@@ -1,7 +1,6 @@
 /** The scheduler's stores, regions and operators as rows of the dashboard. */
 import type { OperatorStatus, RegionStatus, Replication, SchedulerStatus, StoreStatus } from "@reefkv/scheduler"
-import { boundText, fullBoundText, metapb } from "@reefkv/wire"
-import { type BackupReport, writerNote } from "@reefkv/wire/internal/backupReport"
+import { type BackupReport, boundText, fullBoundText, metapb, writerNote } from "@reefkv/wire"
 import type {
   BackupRow,
   OperatorRow,

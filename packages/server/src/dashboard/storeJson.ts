@@ -1,5 +1,5 @@
 /** Reads JSON from the status port of a store. */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { Effect, Schema } from "effect"
 import { getFrom } from "../port/getFrom.ts"
 import { parseAddress } from "../port/OnePort.ts"

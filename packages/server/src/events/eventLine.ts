@@ -6,8 +6,7 @@
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { TransactionStep } from "@reefkv/storage"
-import { boundText, metapb, requestKeyText } from "@reefkv/wire"
-import { counted, shortSizeText } from "@reefkv/wire/internal"
+import { boundText, counted, metapb, requestKeyText, shortSizeText } from "@reefkv/wire"
 
 export type EventLevel = "debug" | "info" | "warning" | "error"
 

@@ -3,9 +3,8 @@
  * forwarding to the leader, or nowhere if there is no leader.
  */
 
-import type { Binding } from "@reefkv/grpc"
-import type { SchedulerServiceShape } from "@reefkv/scheduler"
-import type { GroupMember, Member, Term } from "@reefkv/scheduler-group"
+import type { Binding } from "@reefkv/rpc"
+import type { GroupMember, Member, SchedulerServiceShape, Term } from "@reefkv/scheduler"
 import { Effect, type Fiber } from "effect"
 import type { HttpHandler } from "../port/HttpServer.ts"
 

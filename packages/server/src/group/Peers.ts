@@ -1,6 +1,6 @@
 /** The gRPC channels of a member to the other members. */
-import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel } from "@reefkv/grpc"
-import type { GroupLinks } from "@reefkv/scheduler-group"
+import { type GrpcChannel, GrpcCode, type GrpcError, isDenial, makeGrpcChannel } from "@reefkv/rpc"
+import type { GroupLinks } from "@reefkv/scheduler"
 import { services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 

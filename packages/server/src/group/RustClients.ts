@@ -8,8 +8,8 @@
  * 2. A follower asks the leader before it names it, because a follower learns of a transfer last.
  * 3. A leader that has handed over refuses GetMembers, because a follower of 0.12 still names it for a moment.
  */
-import type { Call } from "@reefkv/grpc"
-import type { GroupMember, Member } from "@reefkv/scheduler-group"
+import type { Call } from "@reefkv/rpc"
+import type { GroupMember, Member } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Clock, Effect, Latch } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"

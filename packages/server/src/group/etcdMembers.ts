@@ -3,10 +3,8 @@
  * leader. They run in the scope of the port instead of the term, because they may end the term. The error texts, by
  * which clients recognise errors, are from etcd's `api/v3rpc/rpctypes/error.go`.
  */
-import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
-import { addressOf, isAddress } from "@reefkv/pd-client"
-import type { SchedulerError } from "@reefkv/scheduler"
-import type { MemberStatus } from "@reefkv/scheduler-group"
+import { addressOf, type Binding, GrpcCode, isAddress, unary } from "@reefkv/rpc"
+import type { MemberStatus, SchedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, type Method, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { LEADER_WAIT_MS, leaderOf, type MemberPort } from "./Dispatch.ts"

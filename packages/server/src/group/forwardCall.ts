@@ -7,13 +7,13 @@ import {
   type Binding,
   bidi,
   type Call,
+  forwardedRead,
   type GrpcChannel,
   GrpcCode,
   type Outbound,
   type Reply,
   unary
-} from "@reefkv/grpc"
-import { forwardedRead } from "@reefkv/grpc/internal"
+} from "@reefkv/rpc"
 import { type etcdserverpb, type Method, services } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"

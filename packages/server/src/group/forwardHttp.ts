@@ -4,8 +4,8 @@
  */
 import { Agent, type IncomingMessage, request as plainRequest } from "node:http"
 import { Agent as SecureAgent, request as secureRequest } from "node:https"
-import type { Tls } from "@reefkv/grpc"
-import { followRequest } from "@reefkv/grpc/internal"
+import type { Tls } from "@reefkv/rpc"
+import { followRequest } from "@reefkv/rpc"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { SILENT_MS_MAX } from "../port/eventStream.ts"

@@ -3,7 +3,7 @@
  * serves. The node's region leaders are transferred only afterwards. New region leaders need a timestamp from the
  * scheduler, so a transaction that ran into both transfers would wait for one after the other.
  */
-import type { GroupMember } from "@reefkv/scheduler-group"
+import type { GroupMember } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { leaderOf, type Served } from "./Dispatch.ts"

@@ -1,6 +1,6 @@
 /** The gRPC methods that every member answers itself: the member list, and the calls between members. */
-import { type Binding, GrpcCode, makeHealth, unary } from "@reefkv/grpc"
-import type { Member } from "@reefkv/scheduler-group"
+import { type Binding, GrpcCode, makeHealth, unary } from "@reefkv/rpc"
+import type { Member } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { guardBindings } from "../access/guardBindings.ts"

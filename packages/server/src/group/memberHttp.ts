@@ -2,9 +2,9 @@
  * The HTTP side of a member's port. Each member serves its own readiness and metrics; the leader serves everything
  * else.
  */
-import type { Tls } from "@reefkv/grpc"
-import { ownFaults } from "@reefkv/scheduler/internal/health"
-import type { GroupMember } from "@reefkv/scheduler-group"
+import type { Tls } from "@reefkv/rpc"
+import type { GroupMember } from "@reefkv/scheduler"
+import { ownFaults } from "@reefkv/scheduler"
 import { Clock, Effect, Exit, Result } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 import { leadershipMetrics } from "../monitoring/leadershipMetrics.ts"

@@ -1,5 +1,5 @@
 /** The routes that change a group of schedulers. Source: pd `server/api/member.go`. */
-import type { GroupMember, NodeRemoval } from "@reefkv/scheduler-group/internal"
+import type { GroupMember, NodeRemoval } from "@reefkv/scheduler"
 import { Effect, Schema } from "effect"
 import { type HttpHandler, type HttpRequest, json } from "../port/HttpServer.ts"
 import { idParam, type Route, refuse } from "../port/Routes.ts"

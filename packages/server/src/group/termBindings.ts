@@ -7,9 +7,18 @@
  * for the leader. The exception is a client that cannot reach the leader and names it in a header: the follower
  * forwards that client's PD calls too. Source: pd `server/grpc_service.go` validateRequest; tikv/pd#2622.
  */
-import { type Binding, type Call, type Flow, GrpcCode, type Inbound, type Outbound, type Sink } from "@reefkv/grpc"
-import { addressOf, FORWARD_HEADER } from "@reefkv/pd-client"
-import type { Term } from "@reefkv/scheduler-group"
+import {
+  addressOf,
+  type Binding,
+  type Call,
+  type Flow,
+  FORWARD_HEADER,
+  GrpcCode,
+  type Inbound,
+  type Outbound,
+  type Sink
+} from "@reefkv/rpc"
+import type { Term } from "@reefkv/scheduler"
 import { type Method, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Destination, destinationOf, type MemberPort, type Served } from "./Dispatch.ts"

@@ -2,8 +2,13 @@
  * The scheduler processes as the status, the metrics and the dashboard show them. Also finds the risks that follow from
  * how processes are spread over machines.
  */
-import { findReplicaRisks, findSchedulerRisks, type SchedulerServiceShape, sharesMachines } from "@reefkv/scheduler"
-import { findReplicaCountRisks } from "@reefkv/scheduler/internal/health"
+import {
+  findReplicaCountRisks,
+  findReplicaRisks,
+  findSchedulerRisks,
+  type SchedulerServiceShape,
+  sharesMachines
+} from "@reefkv/scheduler"
 import { Effect } from "effect"
 import type { MemberRow } from "../contract/dashboard.ts"
 

@@ -3,10 +3,10 @@
  * libraries.
  */
 import { readdirSync } from "node:fs"
-import { descriptorLimit } from "@reefkv/disk/internal"
-import type { Tls } from "@reefkv/grpc"
-import { certificateEnds } from "@reefkv/grpc/internal"
-import { processReplies } from "@reefkv/wire/internal/replies"
+import { descriptorLimit } from "@reefkv/base"
+import type { Tls } from "@reefkv/rpc"
+import { certificateEnds } from "@reefkv/rpc"
+import { processReplies } from "@reefkv/wire"
 import { counter, type Family, gauge, type Sample } from "./prometheus.ts"
 
 export const processMetrics = (startSeconds: number, tls: Tls | undefined): ReadonlyArray<Family> => {

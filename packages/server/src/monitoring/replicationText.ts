@@ -1,6 +1,6 @@
 /** The progress of a growth or a repair in words, for `ctl status`, the dashboard and an application's events. */
 import type { Replication } from "@reefkv/scheduler"
-import { counted, shortSizeText } from "@reefkv/wire/internal"
+import { counted, shortSizeText } from "@reefkv/wire"
 
 export const replicationText = (replication: Replication): string => {
   const { completeRegions, regions, remainingBytes, replicas, singleCopyRegions } = replication

@@ -2,7 +2,7 @@
  * The port for an orchestrator's liveness and readiness probes. Any machine may connect, so the port has no TLS, and
  * its responses reveal neither reasons nor addresses.
  */
-import { type ListenError, Security } from "@reefkv/grpc"
+import { type ListenError, Security } from "@reefkv/rpc"
 import { Effect, type Scope } from "effect"
 import { type HttpRequest, type HttpResponse, makeHttpServer, text } from "../port/HttpServer.ts"
 import { listen } from "../port/OnePort.ts"

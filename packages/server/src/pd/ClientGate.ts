@@ -7,7 +7,7 @@
  */
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import type { pdpb } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
+import { RESTORE_CALLER_ID } from "@reefkv/wire"
 import { Context, Effect, Option, Schema } from "effect"
 
 export interface ClientGate {

@@ -8,7 +8,7 @@
  * after the last reply. It is `over` once it has ended, failed or been cancelled.
  */
 
-import { type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
+import { type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/rpc"
 import type { SchedulerError } from "@reefkv/scheduler"
 import type { pdpb } from "@reefkv/wire"
 import { type Effect, Exit, type Fiber } from "effect"

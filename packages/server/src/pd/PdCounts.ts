@@ -1,6 +1,6 @@
 /** Counters and histograms of the scheduler's port since its start. http/metrics.ts exports them as metrics. */
 import { Histogram } from "@reefkv/core"
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import type { StoreId } from "@reefkv/wire"
 import type { ProcessEvent } from "../events/ProcessEvent.ts"
 

@@ -3,7 +3,7 @@
  * `meta_storagepb.MetaStorage`, `resource_manager.ResourceManager`, and health. All other methods fail with UNIMPLEMENTED.
  */
 
-import { type Binding, makeHealth } from "@reefkv/grpc"
+import { type Binding, makeHealth } from "@reefkv/rpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
 import { PortAccess } from "../access/PortAccess.ts"

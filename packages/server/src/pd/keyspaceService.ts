@@ -1,6 +1,6 @@
 /** `keyspacepb.Keyspace` on the PD port. A client with API V2 loads its keyspace here. */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { idOfKeyspace, schedulerError } from "@reefkv/scheduler"
 import { encodeMemcomparable, keyspaceEnd, keyspacePrefix, keyspacepb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -4,7 +4,7 @@
  * intended until the server has announced its address.
  */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type PdContext, pdUnaryUnchecked } from "./pdCall.ts"

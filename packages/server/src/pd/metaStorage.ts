@@ -6,8 +6,7 @@
  * header. Source: pd `pkg/mcs/metastorage/server/grpc_service.go`, `client/meta_storage_client.go`.
  */
 
-import { type Binding, GrpcCode, type Reply, serverStream } from "@reefkv/grpc"
-import { reservedUnary } from "@reefkv/grpc/internal"
+import { type Binding, GrpcCode, type Reply, reservedUnary, serverStream } from "@reefkv/rpc"
 import type { EtcdRefusal, SchedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, meta_storagepb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -5,7 +5,7 @@
  * client closes the stream.
  */
 
-import { type Binding, bidi, type Call } from "@reefkv/grpc"
+import { type Binding, bidi, type Call } from "@reefkv/rpc"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { throughGate } from "./ClientGate.ts"

@@ -6,7 +6,7 @@
  * or rejected heartbeat gets a reply with `header.error`, as in PD, and the stream continues.
  */
 
-import { type Binding, bidi, GrpcCode } from "@reefkv/grpc"
+import { type Binding, bidi, GrpcCode } from "@reefkv/rpc"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import { pdpb, type StoreId, services } from "@reefkv/wire"
 import { Effect, Exit, type Fiber, Stream } from "effect"

@@ -6,7 +6,7 @@
  * memcomparable keys. So a connection counts as transactional until it asks for any other key, and as raw from then on.
  */
 
-import type { Call } from "@reefkv/grpc"
+import type { Call } from "@reefkv/rpc"
 import type { SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import {
   compareBytes,
@@ -16,10 +16,10 @@ import {
   isRoundedId,
   OWN_CALLER_ID,
   type pdpb,
+  RESTORE_CALLER_ID,
   type RegionId,
   roundedRegion
 } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
 import { Effect } from "effect"
 import { FORWARDED_HEADER } from "../contract/forwarded.ts"
 

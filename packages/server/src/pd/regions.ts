@@ -3,7 +3,7 @@
  * asks again.
  */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { metapb, OWN_CALLER_ID, type pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

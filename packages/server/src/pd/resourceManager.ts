@@ -4,7 +4,7 @@
  * cluster id to check, because the requests have none.
  */
 
-import { type Binding, bidi, GrpcCode, unary } from "@reefkv/grpc"
+import { type Binding, bidi, GrpcCode, unary } from "@reefkv/rpc"
 import { keyspaceIdOf, type ResourceGroups, schedulerError } from "@reefkv/scheduler"
 import { type resource_manager, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -3,7 +3,7 @@
  * point with its barriers.
  */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { idOfKeyspace, nullKeyspaceId, schedulerError } from "@reefkv/scheduler"
 import { keyspacepb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -1,6 +1,6 @@
 /** Splits that stores request and report, and SplitRegions, ScatterRegion and GetOperator for clients. */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { type OperatorState, schedulerError } from "@reefkv/scheduler"
 import { exactRegionId, pdpb, type RegionId, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -4,7 +4,7 @@
  * `server/grpc_service.go`, `server/server.go` SetExternalTS.
  */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"

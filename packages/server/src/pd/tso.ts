@@ -7,7 +7,7 @@
  * process. Source: pd `client/clients/tso`.
  */
 
-import { type Binding, bidi } from "@reefkv/grpc"
+import { type Binding, bidi } from "@reefkv/rpc"
 import type { SchedulerError, Timestamp } from "@reefkv/scheduler"
 import { pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -1,8 +1,8 @@
 /** Charges the unsent responses of one HTTP connection to the process's memory budget for replies. */
 import type { ServerResponse } from "node:http"
 import type { Socket } from "node:net"
-import { kernelQueueOf } from "@reefkv/grpc/internal"
-import { PacedWriter, type ReplyAccount, type ReplyClient } from "@reefkv/wire/internal/replies"
+import { kernelQueueOf } from "@reefkv/rpc"
+import { PacedWriter, type ReplyAccount, type ReplyClient } from "@reefkv/wire"
 
 export interface HttpBody {
   readonly account: ReplyAccount

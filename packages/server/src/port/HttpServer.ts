@@ -16,10 +16,11 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from "node:http"
 import type { Socket } from "node:net"
 import { hostname } from "node:os"
-import { certificateNameOf, Security } from "@reefkv/grpc"
-import { isPageOfUnknownHost, messageOf } from "@reefkv/wire/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
+import { certificateNameOf, Security } from "@reefkv/rpc"
 import {
+  isPageOfUnknownHost,
+  Memory,
+  messageOf,
   type PacedWriter,
   processReplies,
   type ReplyMemory,
@@ -27,7 +28,7 @@ import {
   SMALL_REPLY_BYTES,
   type WaitEnd,
   waitersText
-} from "@reefkv/wire/internal/replies"
+} from "@reefkv/wire"
 import { Cause, Effect, Exit, FiberSet, type Scope } from "effect"
 import type { Caller } from "../access/Clients.ts"
 import { HttpReplies } from "./HttpReplies.ts"

@@ -8,7 +8,7 @@
 import { constants } from "node:crypto"
 import type { Socket } from "node:net"
 import { createServer, type SecureContextOptions, type TLSSocket } from "node:tls"
-import type { Certificates, Tls } from "@reefkv/grpc"
+import type { Certificates, Tls } from "@reefkv/rpc"
 
 /** The type of a record that begins a handshake. No other protocol of these ports begins with this byte. */
 const HANDSHAKE = 0x16

@@ -1,8 +1,8 @@
 /** Requests to the HTTP ports of other processes of the cluster: with TLS if this process has certificates. */
 import { Agent, type ClientRequest, get, type IncomingMessage, type RequestOptions } from "node:http"
 import { get as getSecurely, Agent as SecureAgent } from "node:https"
-import type { Tls } from "@reefkv/grpc"
-import { followRequest } from "@reefkv/grpc/internal"
+import type { Tls } from "@reefkv/rpc"
+import { followRequest } from "@reefkv/rpc"
 
 /**
  * Options for private HTTP agents that behave like the global agents. The global agents are avoided because they use

@@ -1,5 +1,5 @@
 /** Reads a stream of server-sent events, such as the events of a store or of the scheduler. */
-import { Security } from "@reefkv/grpc"
+import { Security } from "@reefkv/rpc"
 import { Effect } from "effect"
 import { SILENT_MS_MAX } from "./eventStream.ts"
 import { getFrom } from "./getFrom.ts"

@@ -7,8 +7,7 @@
  */
 import { retryUnavailable, type SchedulerClientService } from "@reefkv/core"
 import { schedulerError } from "@reefkv/scheduler"
-import { metapb } from "@reefkv/wire"
-import { whyStoreIsTooOld } from "@reefkv/wire/internal"
+import { metapb, whyStoreIsTooOld } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /** Stores send a heartbeat every second, unless they are configured otherwise. */

@@ -6,7 +6,7 @@
 import { retryUnavailable, type SchedulerClientService, type SchedulerError } from "@reefkv/core"
 import { schedulerError } from "@reefkv/scheduler"
 import type { metapb } from "@reefkv/wire"
-import { whyOtherKind } from "@reefkv/wire/internal"
+import { whyOtherKind } from "@reefkv/wire"
 import { Effect } from "effect"
 
 const checkKind = (scheduler: SchedulerClientService, store: metapb.Store): Effect.Effect<void, SchedulerError> =>

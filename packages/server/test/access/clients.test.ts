@@ -1,7 +1,7 @@
 /** Which client a request comes from: tokens, certificates, and how long each counts. */
 import { describe, expect, test } from "bun:test"
 import { createPublicKey } from "node:crypto"
-import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
+import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/rpc"
 import { Client } from "../../src/access/Client.ts"
 import { type AccessRules, type Caller, Clients } from "../../src/access/Clients.ts"
 

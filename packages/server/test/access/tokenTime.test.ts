@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
+import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/rpc"
 import { Clients } from "../../src/access/Clients.ts"
 
 const hourMs = 3_600_000

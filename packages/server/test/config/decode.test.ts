@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import { Effect, Result } from "effect"
-import { decodeConfig, exampleToml, type Sources } from "../src/decode.ts"
-import { choice, durationMs, flag, integer, list, pairs, sizeBytes, sizeMib, text } from "../src/key.ts"
+import { decodeConfig, exampleToml, type Sources } from "../../src/config/decode.ts"
+import { choice, durationMs, flag, integer, list, pairs, sizeBytes, sizeMib, text } from "../../src/config/key.ts"
 
 const table = {
   server: { addr: text("127.0.0.1:1", "Where to listen."), verbose: flag(false, "Say more.") },

@@ -1,8 +1,8 @@
 import { expect, spyOn, test } from "bun:test"
 import { defaultStoreConfig } from "@reefkv/core"
 import { Effect } from "effect"
-import { decodeAndAdjust } from "../src/decode.ts"
-import { nodeKeys } from "../src/nodeKeys.ts"
+import { decodeAndAdjust } from "../../src/config/decode.ts"
+import { nodeKeys } from "../../src/config/nodeKeys.ts"
 
 const mib = 1024 * 1024
 const decode = (flags: Record<string, string>, limitBytes: number | undefined) => {

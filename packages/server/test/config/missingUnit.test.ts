@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { decodeAndAdjust } from "../src/decode.ts"
-import { nodeKeys } from "../src/nodeKeys.ts"
+import { decodeAndAdjust } from "../../src/config/decode.ts"
+import { nodeKeys } from "../../src/config/nodeKeys.ts"
 
 test.each([
   ["raftstore.region-max-size", "96", /^raftstore.region-max-size .* means 96 bytes. For MiB, write "96MiB"$/],

@@ -8,7 +8,9 @@ import {
   validateSchedulerConfig
 } from "@reefkv/scheduler"
 import { Effect } from "effect"
-import { decodeAndAdjust, keyName, schedulerKeys, storeKeys, type Table } from "../src/index.ts"
+import { decodeAndAdjust, keyName, type Table } from "../../src/config/decode.ts"
+import { schedulerKeys } from "../../src/config/schedulerKeys.ts"
+import { storeKeys } from "../../src/config/storeKeys.ts"
 
 /** Without a unit, max-merge-region-size is in MiB. */
 const unitOf = (key: string) => (key.endsWith("Ms") ? "ms" : key === "maxMergeRegionBytes" ? "B" : "")

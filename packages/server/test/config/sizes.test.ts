@@ -1,7 +1,7 @@
 /** The one syntax of sizes. Keys differ only in the unit of a plain number. */
 import { expect, test } from "bun:test"
 import { Option, Schema } from "effect"
-import { formatSize, sizeBytes, sizeMib } from "../src/key.ts"
+import { formatSize, sizeBytes, sizeMib } from "../../src/config/key.ts"
 
 const read = (text) =>
   [sizeBytes, sizeMib].map((key) => Option.getOrUndefined(Schema.decodeUnknownOption(key(0, "").schema)(text)))

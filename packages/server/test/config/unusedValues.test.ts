@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { decodeAndAdjust, exampleToml } from "../src/decode.ts"
-import { nodeKeys } from "../src/nodeKeys.ts"
+import { decodeAndAdjust, exampleToml } from "../../src/config/decode.ts"
+import { nodeKeys } from "../../src/config/nodeKeys.ts"
 
 const to = { "backup.to": "archive" }
 

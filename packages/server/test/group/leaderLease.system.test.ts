@@ -1,7 +1,7 @@
 /** Three members in this process, on real ports, with and without the leader lease. */
 import { expect, test } from "bun:test"
 import { engineFactory } from "@reefkv/engine-memory"
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { pdpb, services } from "@reefkv/wire"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { layerInDirectory, MemberServer } from "../../src/memberServer.ts"

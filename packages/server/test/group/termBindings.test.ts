@@ -1,7 +1,7 @@
 /** The gate before a term's handlers, with a member whose lease and read index the test controls. */
 import { expect, test } from "bun:test"
-import type { Binding, Call } from "@reefkv/grpc"
-import type { Term } from "@reefkv/scheduler-group"
+import type { Binding, Call } from "@reefkv/rpc"
+import type { Term } from "@reefkv/scheduler"
 import { services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { MemberPort, Served } from "../../src/group/Dispatch.ts"

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test"
-import { pdpb, services } from "@reefkv/wire"
-import { RESTORE_CALLER_ID } from "@reefkv/wire/internal/CallerId"
+import { pdpb, RESTORE_CALLER_ID, services } from "@reefkv/wire"
 import { withoutOwnMark } from "../../src/pd/ClientGate.ts"
 import { header, withPd } from "./rawClient.ts"
 

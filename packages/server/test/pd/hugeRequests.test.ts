@@ -1,6 +1,6 @@
 /** Requests that are small on the wire, and would take far more memory than their size. */
 import { expect, test } from "bun:test"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { EMPTY, pdpb, services } from "@reefkv/wire"
 import { header, withPd } from "./rawClient.ts"
 

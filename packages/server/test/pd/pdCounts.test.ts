@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { type Call, GrpcCode, unary } from "@reefkv/grpc"
+import { type Call, GrpcCode, unary } from "@reefkv/rpc"
 import { encode, pdpb, services } from "@reefkv/wire"
 import { PdCounts } from "../../src/pd/PdCounts.ts"
 

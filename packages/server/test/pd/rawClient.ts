@@ -3,7 +3,7 @@
 import * as grpc from "@grpc/grpc-js"
 import { decode, encode, type Method } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { makePdServer, type PdServer } from "../../src/PdServer.ts"
 import { ClientGate } from "../../src/pd/ClientGate.ts"
 import { CLUSTER_ID, type MemoryScheduler, makeMemoryScheduler, region, store } from "./memoryScheduler.ts"

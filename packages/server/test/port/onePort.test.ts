@@ -3,11 +3,11 @@ import { describe, expect, test } from "bun:test"
 import { createServer as createHttpServer } from "node:http"
 import { connect, type Socket } from "node:net"
 import * as grpc from "@grpc/grpc-js"
-import { layerNotices, Notices } from "@reefkv/scheduler/internal"
+import { layerNotices, Notices } from "@reefkv/scheduler"
 import { decode, encode, health, services } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
-import { freePort } from "../../../process/src/testing/freeAddresses.ts"
+import { freePort } from "../../../node/src/testing/freeAddresses.ts"
 import { listen, type OnePort, type Protocol, parseAddress, protocolOf } from "../../src/port/OnePort.ts"
 
 /** Sockets of the HTTP server, which the tests close. */

@@ -6,11 +6,19 @@ import { connect } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { connect as connectTls } from "node:tls"
-import { makeGrpcChannel, makeGrpcServer, makeHealth, makeTls, Security, type TlsFiles } from "@reefkv/grpc"
-import { type KeyPair, loadIssuer } from "@reefkv/grpc/certificates"
+import {
+  type KeyPair,
+  loadIssuer,
+  makeGrpcChannel,
+  makeGrpcServer,
+  makeHealth,
+  makeTls,
+  Security,
+  type TlsFiles
+} from "@reefkv/rpc"
 import { health, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { json, makeHttpServer } from "../../src/port/HttpServer.ts"
 import { listen } from "../../src/port/OnePort.ts"
 

@@ -2,7 +2,7 @@
  * Calls the handlers of a gRPC server without sockets, so that a replay can run on virtual time. protobufjs encodes
  * the requests and decodes the replies, so the replay checks our codecs too.
  */
-import { type Binding, type Call, GrpcCode } from "@reefkv/grpc"
+import { type Binding, type Call, GrpcCode } from "@reefkv/rpc"
 import { type Service, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"

@@ -9,7 +9,8 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { PdCounts } from "../../src/pd/PdCounts.ts"
 import { makePdService } from "../../src/pd/PdService.ts"
-import { defaultTikvLimits, makeTikvService } from "../../src/store/tikv/index.ts"
+import { defaultTikvLimits } from "../../src/store/tikv/TikvCalls.ts"
+import { makeTikvService } from "../../src/store/tikv/TikvService.ts"
 import { Port, until } from "./Port.ts"
 
 export const startScheduler = Effect.fnUntraced(function* (options: SchedulerOptions) {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { run } from "../../../scheduler/test/support.ts"
 import { startScheduler } from "./cluster.ts"
 import { schedulerDifferences } from "./differences.ts"

@@ -1,5 +1,5 @@
 /** Prepares the regions of one recorded sequence, and returns the function that executes its steps. */
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import { RESOLVER_SOURCE } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { Cluster } from "./cluster.ts"

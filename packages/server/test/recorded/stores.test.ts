@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { run } from "../../../scheduler/test/support.ts"
 import { type Cluster, startCluster } from "./cluster.ts"
 import { differences } from "./differences.ts"

@@ -1,7 +1,6 @@
 /** A store's calls and its heartbeat stream follow the leader of three fake members, on virtual time. */
 import { expect, test } from "bun:test"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import { makePdConnection } from "@reefkv/pd-client"
+import { GrpcCode, GrpcError, makePdConnection } from "@reefkv/rpc"
 import { metapb, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"

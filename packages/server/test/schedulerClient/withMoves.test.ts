@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { freePort } from "../../../process/src/testing/freeAddresses.ts"
+import { freePort } from "../../../node/src/testing/freeAddresses.ts"
 import { listen } from "../../src/port/OnePort.ts"
 import { withMoves } from "../../src/store/schedulerClient/withMoves.ts"
 

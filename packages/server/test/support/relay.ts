@@ -1,6 +1,6 @@
 /** A TCP relay in front of a port. A test can cut its connections without a FIN, as if the host had died. */
 import { connect, type Socket } from "node:net"
-import { listenTcp } from "@reefkv/grpc"
+import { listenTcp } from "@reefkv/rpc"
 import { Effect } from "effect"
 
 export const makeRelay = Effect.fnUntraced(function* (toPort: number) {

@@ -7,16 +7,17 @@ import {
   makeGrpcChannel,
   makeGrpcServer,
   makeHealth
-} from "@reefkv/grpc"
+} from "@reefkv/rpc"
 import { defaultStorageConfig, makeStorage, type StorageConfig } from "@reefkv/storage"
 import { MemoryRouter } from "@reefkv/storage/testing"
+import type { ReplyLimit, ReplyMemory } from "@reefkv/wire"
 import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
-import type { ReplyLimit, ReplyMemory } from "@reefkv/wire/internal/replies"
 import { Deferred, Effect, Exit, Queue, type Scope } from "effect"
 import type { Clients } from "../../src/access/Clients.ts"
 import { guardBindings, refusalOfCall } from "../../src/access/guardBindings.ts"
 import type { ForwardTargets } from "../../src/store/tikv/forwarding/ForwardTargets.ts"
-import { defaultTikvLimits, makeTikvService, type TikvLimits } from "../../src/store/tikv/index.ts"
+import { defaultTikvLimits, type TikvLimits } from "../../src/store/tikv/TikvCalls.ts"
+import { makeTikvService } from "../../src/store/tikv/TikvService.ts"
 
 /** Like the ids of a real PD: with the top bit set, and odd, so that a JavaScript number cannot hold it. */
 export const CLUSTER_ID = 0xd00d_0000_0000_0007n

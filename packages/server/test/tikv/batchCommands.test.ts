@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
+import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/rpc"
 import { kvrpcpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope } from "effect"
 import * as fc from "fast-check"

@@ -1,7 +1,7 @@
 /** Every error that clients treat specially, provoked over the wire. */
 import { describe, expect, test } from "bun:test"
 import type { RegionError } from "@reefkv/core"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { type errorpb, kvrpcpb, metapb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, run } from "../support/store.ts"

@@ -1,14 +1,19 @@
 /** A store forwards calls with the header `tikv-forwarded-host`: only to stores of its cluster, and only what the caller may do. */
 
 import { expect, test } from "bun:test"
-import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
-import { drainOptions } from "@reefkv/grpc/internal"
-import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
-import { cdcpb, encodeMemcomparable, kvrpcpb, PERMISSION_DENIED, services } from "@reefkv/wire"
-import { lastAcceptedIdIn } from "@reefkv/wire/internal/drainNotice"
+import {
+  drainOptions,
+  GrpcCode,
+  type GrpcError,
+  makeGrpcChannel,
+  makeTokenKeys,
+  readTokenKeys,
+  signToken
+} from "@reefkv/rpc"
+import { cdcpb, encodeMemcomparable, kvrpcpb, lastAcceptedIdIn, PERMISSION_DENIED, services } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Scope } from "effect"
 import { Clients } from "../../src/access/Clients.ts"
-import { makeForwardTargets } from "../../src/store/tikv/index.ts"
+import { makeForwardTargets } from "../../src/store/tikv/forwarding/ForwardTargets.ts"
 import { bytes, makeStore, openBatch, run, text } from "../support/store.ts"
 
 const { RawGet, RawPut } = services.Tikv.methods

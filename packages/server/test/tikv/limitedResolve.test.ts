@@ -1,6 +1,6 @@
 /** Requests that find their keys as they run, from a client that has the rights for only a part of the region. */
 import { describe, expect, test } from "bun:test"
-import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
+import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/rpc"
 import { kvrpcpb, PERMISSION_DENIED, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { Clients } from "../../src/access/Clients.ts"

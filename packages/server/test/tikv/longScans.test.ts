@@ -1,6 +1,6 @@
 /** Long scans wait for a slot, as unary calls and on BatchCommands. */
 import { expect, spyOn, test } from "bun:test"
-import { drainOptions } from "@reefkv/grpc/internal"
+import { drainOptions } from "@reefkv/rpc"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, openBatch, run } from "../support/store.ts"

@@ -1,10 +1,10 @@
 /** TiKV's clients, known by their user agent, get errors in a form that they report. */
 import { expect, test } from "bun:test"
 import { Client, credentials, Metadata } from "@grpc/grpc-js"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { decode, encode, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { makeForwardTargets } from "../../src/store/tikv/index.ts"
+import { makeForwardTargets } from "../../src/store/tikv/forwarding/ForwardTargets.ts"
 import { bytes, makeStore, run, text } from "../support/store.ts"
 
 const { BatchCommands, KvCommit, KvPrewrite, RawBatchGet, RawPut, RawScan } = services.Tikv.methods

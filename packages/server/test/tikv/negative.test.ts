@@ -1,6 +1,6 @@
 /** Negative numbers that a client put into an unsigned field, and numbers that exceed their field. */
 import { describe, expect, test } from "bun:test"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { type Codec, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, run, text } from "../support/store.ts"

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import { type GrpcChannel, GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/grpc"
+import { type GrpcChannel, GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/rpc"
 import { eraftpb, metapb, raft_serverpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Stream } from "effect"
 import { sealedBatchRaft, sealHeaders } from "../../src/store/transport/raftSeal.ts"

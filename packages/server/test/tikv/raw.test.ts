@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { createConnection } from "node:net"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { health, kvrpcpb, metapb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { bytes, makeStore, run, text } from "../support/store.ts"

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import type { Call } from "@reefkv/grpc"
+import type { Call } from "@reefkv/rpc"
 import { Option, Tracer } from "effect"
 import { RequestTraces, tracesPerSecondMax } from "../../src/store/tikv/RequestTraces.ts"
 

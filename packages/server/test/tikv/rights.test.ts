@@ -1,7 +1,6 @@
 /** A store's port for clients with rights: each kind of request, by unary calls and in BatchCommands, and tokens that expire. */
 import { describe, expect, test } from "bun:test"
-import { type CallOptions, type GrpcChannel, GrpcCode } from "@reefkv/grpc"
-import { makeTokenKeys, readTokenKeys, signToken } from "@reefkv/grpc/tokens"
+import { type CallOptions, type GrpcChannel, GrpcCode, makeTokenKeys, readTokenKeys, signToken } from "@reefkv/rpc"
 import { everyCommand } from "@reefkv/storage"
 import {
   cdcpb,

@@ -2,13 +2,12 @@
 import { expect, test } from "bun:test"
 import { connect } from "node:http2"
 import { defaultStoreConfig } from "@reefkv/core"
-import { GrpcCode } from "@reefkv/grpc"
+import { GrpcCode } from "@reefkv/rpc"
 import { defaultStorageConfig } from "@reefkv/storage"
-import { decode, encode, kvrpcpb, services } from "@reefkv/wire"
-import { PAIR_BYTES } from "@reefkv/wire/internal"
-import { planFor, usualPlan } from "@reefkv/wire/internal/memory"
+import { decode, encode, kvrpcpb, PAIR_BYTES, planFor, services, usualPlan } from "@reefkv/wire"
 import { Effect } from "effect"
-import { makeForwardTargets, tikvReplyLimit } from "../../src/store/tikv/index.ts"
+import { makeForwardTargets } from "../../src/store/tikv/forwarding/ForwardTargets.ts"
+import { tikvReplyLimit } from "../../src/store/tikv/tikvReplyLimit.ts"
 import { bytes, makeStore, run } from "../support/store.ts"
 
 const mib = 1024 * 1024

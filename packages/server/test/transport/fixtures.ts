@@ -1,6 +1,6 @@
 /** Both ends of raft traffic on real sockets: a fake receiving store, and a transport that sends to it. */
 import { Router, type RouterService, SchedulerClient, type SchedulerClientService } from "@reefkv/core"
-import { type Binding, clientStream, type Flow, type Inbound, makeGrpcServer, type Reply } from "@reefkv/grpc"
+import { type Binding, clientStream, type Flow, type Inbound, makeGrpcServer, type Reply } from "@reefkv/rpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
 import { Context, Effect, Exit, Scope } from "effect"

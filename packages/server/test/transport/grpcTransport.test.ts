@@ -1,7 +1,7 @@
 /** Raft messages between stores over real sockets: order, limits, lost streams, changed addresses. */
 import { describe, expect, test } from "bun:test"
 import { metapb } from "@reefkv/wire"
-import { freePort } from "../../../process/src/testing/freeAddresses.ts"
+import { freePort } from "../../../node/src/testing/freeAddresses.ts"
 import { until } from "../pd/rawClient.ts"
 import { indexOf, makeReceiver, makeSender, message, type Receiver, type Sender } from "./fixtures.ts"
 

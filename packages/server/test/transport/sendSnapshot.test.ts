@@ -2,10 +2,10 @@
 
 import { describe, expect, test } from "bun:test"
 import type { TransportError } from "@reefkv/core"
-import type { Flow, Inbound, Reply } from "@reefkv/grpc"
+import type { Flow, Inbound, Reply } from "@reefkv/rpc"
 import type { raft_serverpb } from "@reefkv/wire"
 import { Effect, Fiber, Stream } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../node/src/testing/deadlines.ts"
 import { until, within } from "../pd/rawClient.ts"
 import { makeReceiver, makeSender, message, type Sender } from "./fixtures.ts"
 

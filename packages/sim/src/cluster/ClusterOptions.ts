@@ -1,7 +1,6 @@
 /** The options of a run that the cluster and its clients need. */
 import type { StoreConfig } from "@reefkv/core"
-import type { SchedulerConfig } from "@reefkv/scheduler"
-import type { GroupMemberOptions } from "@reefkv/scheduler-group"
+import type { GroupMemberOptions, SchedulerConfig } from "@reefkv/scheduler"
 import type { metapb } from "@reefkv/wire"
 import type { NetworkFaults } from "../network/Network.ts"
 import type { StoreKind } from "./StoreKind.ts"

@@ -3,7 +3,7 @@
  * majority of the members keep their data directories. A method does nothing if its change would break these rules.
  * Other faults continue during a change.
  */
-import type { GroupError } from "@reefkv/scheduler-group"
+import type { GroupError } from "@reefkv/scheduler"
 import { isInJointState, isVoter } from "@reefkv/wire"
 import type { World } from "../world/World.ts"
 import type { SimMember } from "./SimMember.ts"

@@ -4,10 +4,17 @@
  * while the member is not the leader.
  */
 import { Engine, EngineError, RaftLog } from "@reefkv/engine"
-import { MachineTime, SchedulerEvents, type SchedulerServiceShape } from "@reefkv/scheduler"
-import { GroupError, type GroupMember, makeGroupMember, type Seat } from "@reefkv/scheduler-group"
-import { makePdService, memberBindings, PdCounts, type Served, termBindings } from "@reefkv/server/parts"
-import { messageOf } from "@reefkv/wire/internal"
+import {
+  GroupError,
+  type GroupMember,
+  MachineTime,
+  makeGroupMember,
+  SchedulerEvents,
+  type SchedulerServiceShape,
+  type Seat
+} from "@reefkv/scheduler"
+import { makePdService, memberBindings, PdCounts, type Served, termBindings } from "@reefkv/server"
+import { messageOf } from "@reefkv/wire"
 import { Cause, Context, Effect, FiberSet, References, type Scope } from "effect"
 import { SimDisk } from "../disk/SimDisk.ts"
 import { memberHandlers, peersOver } from "../network/memberChannel.ts"

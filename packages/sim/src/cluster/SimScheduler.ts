@@ -1,9 +1,14 @@
 /** A single scheduler on its simulated host, with its own disk and the handlers of the PD port. */
 import { Engine } from "@reefkv/engine"
-import type { Binding } from "@reefkv/grpc"
-import { MachineTime, makeScheduler, SchedulerEvents, type SchedulerServiceShape } from "@reefkv/scheduler"
-import { layerNotices } from "@reefkv/scheduler/internal"
-import { makePdService, PdCounts } from "@reefkv/server/parts"
+import type { Binding } from "@reefkv/rpc"
+import {
+  layerNotices,
+  MachineTime,
+  makeScheduler,
+  SchedulerEvents,
+  type SchedulerServiceShape
+} from "@reefkv/scheduler"
+import { makePdService, PdCounts } from "@reefkv/server"
 import { Context, Effect, type Scope } from "effect"
 import { SimDisk } from "../disk/SimDisk.ts"
 import { pdAddressOf, pdHandlers, simClusterId } from "../network/pdChannel.ts"

@@ -3,6 +3,8 @@
  * If its disk fails, the process ends, and is started again later.
  */
 import {
+  CpuMeter,
+  type ReadCpu,
   type RouterService,
   SchedulerClient,
   type StoreConfig,
@@ -10,14 +12,20 @@ import {
   StoreEvents,
   type StoreHandle
 } from "@reefkv/core"
-import { CpuMeter, type ReadCpu } from "@reefkv/core/internal"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
-import { deadlockBinding, makeDeadlockLink } from "@reefkv/server/deadlock"
-import { handOverReplicas, schedulerClientOver } from "@reefkv/server/parts"
+import { deadlockBinding, handOverReplicas, makeDeadlockLink, schedulerClientOver } from "@reefkv/server"
 import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
 import { differenceFromPlainScan } from "@reefkv/storage/testing"
-import { composeTimestamp, decode, encode, metapb, type StoreId, services as wireServices } from "@reefkv/wire"
-import { hasFeature, StoreFeature } from "@reefkv/wire/internal"
+import {
+  composeTimestamp,
+  decode,
+  encode,
+  hasFeature,
+  metapb,
+  StoreFeature,
+  type StoreId,
+  services as wireServices
+} from "@reefkv/wire"
 import { Cause, Context, Effect, Exit, References, type Scope } from "effect"
 import { AnswerCount } from "../checkers/AnswerCount.ts"
 import { ObservedRegions } from "../checkers/ObservedRegions.ts"

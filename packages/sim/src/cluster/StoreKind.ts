@@ -1,5 +1,5 @@
 /** Which extensions a simulated store has, and whether a scheduler runs in its process. */
-import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
+import { STORE_FEATURES, StoreFeature } from "@reefkv/wire"
 
 /** The features that each kind of store announces while the scheduler in its process is the leader. */
 export const featuresOfKind = {

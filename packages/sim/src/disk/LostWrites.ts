@@ -8,13 +8,13 @@
  */
 import {
   type ColumnFamily,
+  damagedRange,
   EngineError,
   type EngineService,
   type KeyRange,
   type RaftLogService,
   type WriteOp
 } from "@reefkv/engine"
-import { damagedRange } from "@reefkv/engine/internal"
 import { compareBytes, compareEnds, EMPTY, hex, nextKey, rangesOverlap } from "@reefkv/wire"
 import { Effect } from "effect"
 import { batchOf } from "./DiskCall.ts"

@@ -8,8 +8,14 @@
  * A power loss removes a random number of the latest unsynced writes. `crashAt` crashes the store during its next
  * write, which finds more bugs than crashes at random times.
  */
-import { type ColumnFamily, EngineError, type EngineService, type RaftLogService, WriteBatch } from "@reefkv/engine"
-import { reserveOf } from "@reefkv/engine/internal"
+import {
+  type ColumnFamily,
+  EngineError,
+  type EngineService,
+  type RaftLogService,
+  reserveOf,
+  WriteBatch
+} from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"

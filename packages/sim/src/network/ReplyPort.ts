@@ -3,14 +3,15 @@
  * one client. A host reads its replies immediately, unless a workload has given it a read rate. The run fails if the
  * memory budget is exceeded, or if the store cuts off a client that is still reading.
  */
-import { replyBytesOf, usualPlan } from "@reefkv/wire/internal/memory"
 import {
   type ReplyClient,
   ReplyMemory,
   type Reservation,
+  replyBytesOf,
   SMALL_REPLY_BYTES,
-  STALLED_MS
-} from "@reefkv/wire/internal/replies"
+  STALLED_MS,
+  usualPlan
+} from "@reefkv/wire"
 import type { Host } from "../world/Host.ts"
 import type { World } from "../world/World.ts"
 

@@ -4,7 +4,6 @@
  * connection breaks and when no answer arrives.
  */
 
-import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
 import {
   type BatchedReply,
   type BatchedRequest,
@@ -24,10 +23,19 @@ import {
   type Stores,
   type Ticket,
   type TxnClientService
-} from "@reefkv/network-client/internal"
+} from "@reefkv/client"
+import { GrpcCode, GrpcError, notConnected } from "@reefkv/rpc"
 import { everyCommand } from "@reefkv/storage"
-import { decode, encode, KEYSPACE_ID_NONE, type KeyCodec, kvrpcpb, makeKeyCodec, type StoreId } from "@reefkv/wire"
-import { STORE_FEATURES } from "@reefkv/wire/internal"
+import {
+  decode,
+  encode,
+  KEYSPACE_ID_NONE,
+  type KeyCodec,
+  kvrpcpb,
+  makeKeyCodec,
+  STORE_FEATURES,
+  type StoreId
+} from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { Host } from "../world/Host.ts"
 import { feedOver } from "./feedStreams.ts"

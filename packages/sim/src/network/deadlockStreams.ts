@@ -5,8 +5,8 @@
  * Unlike on a real stream, messages can overtake each other. The detector may then remember a wait after it has ended,
  * and report a deadlock that no longer exists.
  */
-import { type Binding, GrpcCode, GrpcError, type Inbound, type RequestStream, type StreamListener } from "@reefkv/grpc"
-import type { ConnectToStore } from "@reefkv/server/deadlock"
+import { type Binding, GrpcCode, GrpcError, type Inbound, type RequestStream, type StreamListener } from "@reefkv/rpc"
+import type { ConnectToStore } from "@reefkv/server"
 import { decode, EMPTY, encode, type Method } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"

@@ -4,8 +4,8 @@
  * them in order. The stream ends if a message is lost, or if the store has restarted since the stream was opened.
  */
 
-import { GrpcCode, GrpcError, notConnected } from "@reefkv/grpc"
-import type { OpenFeed } from "@reefkv/network-client/internal"
+import type { OpenFeed } from "@reefkv/client"
+import { GrpcCode, GrpcError, notConnected } from "@reefkv/rpc"
 import type { FeedInput, Storage } from "@reefkv/storage"
 import { cdcpb, concatBytes, decode, EMPTY, encode } from "@reefkv/wire"
 import type { Host } from "../world/Host.ts"

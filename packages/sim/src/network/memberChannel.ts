@@ -3,8 +3,8 @@
  * members. These streams are as reliable as real streams: the messages are numbered, and a lost message breaks the
  * stream.
  */
-import { type Binding, type GrpcChannel, GrpcCode, GrpcError, type Inbound } from "@reefkv/grpc"
-import type { Peers } from "@reefkv/server/parts"
+import { type Binding, type GrpcChannel, GrpcCode, GrpcError, type Inbound } from "@reefkv/rpc"
+import type { Peers } from "@reefkv/server"
 import { EMPTY, encode, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"

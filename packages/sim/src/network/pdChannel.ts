@@ -8,8 +8,18 @@
  * Simulated streams are less reliable than real streams: a single message can be lost or late, and a stream outlives a
  * restart of the scheduler. One simulated stream thus models a series of real streams that broke and were reopened.
  */
-import { type Binding, type Call, GrpcCode, GrpcError, type Inbound, notConnected } from "@reefkv/grpc"
-import { defaultPdTimes, makePdConnection, type PdChannel, type PdTimes } from "@reefkv/pd-client"
+import {
+  type Binding,
+  type Call,
+  defaultPdTimes,
+  GrpcCode,
+  GrpcError,
+  type Inbound,
+  makePdConnection,
+  notConnected,
+  type PdChannel,
+  type PdTimes
+} from "@reefkv/rpc"
 import { type ClusterId, decode, EMPTY, encode, type Method, type pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Host } from "../world/Host.ts"

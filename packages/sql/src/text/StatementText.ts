@@ -1,5 +1,5 @@
 /** The analysis of a statement's text. It does not depend on the parameters, so it can be cached. */
-import { errorIn } from "@reefkv/database/internal"
+import { errorIn } from "@reefkv/database"
 import { folded } from "../names.ts"
 import type { Layout } from "../protocol.ts"
 import type { Uses } from "./operands.ts"

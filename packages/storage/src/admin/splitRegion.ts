@@ -3,8 +3,7 @@
  * decides how the keys are encoded as region bounds. Source: wire contract 4.4; tikv `future_split_region`.
  */
 
-import { compareBytes, equalBytes, kvrpcpb, regionError, services, toRegionKey } from "@reefkv/wire"
-import { SPLIT_KEYS_MAX } from "@reefkv/wire/internal"
+import { compareBytes, equalBytes, kvrpcpb, regionError, SPLIT_KEYS_MAX, services, toRegionKey } from "@reefkv/wire"
 import type { Command } from "../command/Command.ts"
 import { roundedRegions } from "../command/roundedBounds.ts"
 import { checkBoundSizes } from "../command/sizeLimits.ts"

@@ -18,11 +18,11 @@ import {
   epochOf,
   kvrpcpb,
   nextKey,
+  releaseOwned,
   sameEpoch,
   services,
   toRegionBound
 } from "@reefkv/wire"
-import { releaseOwned } from "@reefkv/wire/internal"
 import type { Command, Environment, Plan, WalkPlan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"

@@ -1,5 +1,5 @@
 import type { WriteTrace } from "@reefkv/core"
-import type { Reservation } from "@reefkv/wire/internal/replies"
+import type { Reservation } from "@reefkv/wire"
 import type { ScanCaller } from "../region/ScanSlots.ts"
 import type { Command, CommandRequest } from "./Command.ts"
 

@@ -26,8 +26,7 @@
  * Source: tikv `components/concurrency_manager`, and `update_max_timestamp` in `src/storage/txn`.
  */
 import type { RegionChange, RegionObserver } from "@reefkv/core"
-import { composeTimestamp, EMPTY, type KeyRange, mapKey, type RegionId } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { composeTimestamp, EMPTY, firstNotBelow, type KeyRange, mapKey, type RegionId } from "@reefkv/wire"
 import { Effect, Exit, Schedule } from "effect"
 import { farDistance } from "../mvcc/HighestTimestamp.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"

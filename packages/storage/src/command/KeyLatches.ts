@@ -7,7 +7,7 @@
  * also checks that this store leads the key's region.
  */
 import { Histogram } from "@reefkv/core"
-import { ChurnMap } from "@reefkv/wire/internal"
+import { ChurnMap } from "@reefkv/wire"
 
 interface Waiter {
   keys: ReadonlyArray<string>

@@ -10,7 +10,7 @@
  */
 import type { RegionChange, RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
 import type { EngineService, WriteBatch } from "@reefkv/engine"
-import { hashOf, isCorruption } from "@reefkv/engine/internal"
+import { hashOf, isCorruption } from "@reefkv/engine"
 import {
   type KeyRange,
   keyInRange,

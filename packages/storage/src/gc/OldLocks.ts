@@ -15,10 +15,10 @@ import {
   kvrpcpb,
   type metapb,
   physicalMsOf,
+  RESOLVER_SOURCE,
   regionContains,
   TIMESTAMP_MAX
 } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
 import { Effect } from "effect"
 import type { Command, CommandRequest } from "../command/Command.ts"
 import { type KeyFilter, setKeyFilter } from "../command/keyFilter.ts"

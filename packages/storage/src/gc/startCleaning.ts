@@ -1,5 +1,5 @@
 /** Starts a store's background cleanup of old versions, old locks and expired raw values. */
-import type { PendingCleanup } from "@reefkv/core/internal"
+import type { PendingCleanup } from "@reefkv/core"
 import { Clock, Effect, type Scope } from "effect"
 import { noOtherStores } from "../runner/OtherStores.ts"
 import type { Runner, RunnerParts } from "../runner/Runner.ts"

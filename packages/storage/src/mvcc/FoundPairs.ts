@@ -3,8 +3,7 @@
  * are read in batches, and filled in afterwards.
  */
 import type { ReadView } from "@reefkv/engine"
-import { EMPTY, type kvrpcpb, pairBytes } from "@reefkv/wire"
-import { slabVersioned } from "@reefkv/wire/internal"
+import { EMPTY, type kvrpcpb, pairBytes, slabVersioned } from "@reefkv/wire"
 import type { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused } from "../region/Walk.ts"

@@ -6,8 +6,7 @@
  * Pending timestamps are kept as a list of spans. A single maximum would not work: a far timestamp would hide an
  * ordinary one, and both would be dropped.
  */
-import { composeTimestamp } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { composeTimestamp, firstNotBelow } from "@reefkv/wire"
 
 /** A timestamp that is more than this beyond the scheduler's is far. */
 export const farDistance: bigint = composeTimestamp(60_000, 0)

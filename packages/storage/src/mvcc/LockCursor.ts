@@ -1,8 +1,8 @@
 /** Iterates over the locks in a range that block a read, in scan order. */
+
+import type { RowCursor } from "@reefkv/engine"
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import type { RowCursor } from "@reefkv/engine/internal"
-import { compareBytes, type KeyRange, nextKey } from "@reefkv/wire"
-import { slabDecoded } from "@reefkv/wire/internal"
+import { compareBytes, type KeyRange, nextKey, slabDecoded } from "@reefkv/wire"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"

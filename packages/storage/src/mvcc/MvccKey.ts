@@ -1,6 +1,6 @@
 /** A transactional key in its two forms. */
 import { versionBytes } from "@reefkv/engine"
-import { slabMemcomparable } from "@reefkv/wire/internal"
+import { slabMemcomparable } from "@reefkv/wire"
 
 export interface MvccKey {
   /** The key in requests, in locks and in errors. */

@@ -1,7 +1,13 @@
 /** Reads the locks, versions and values of keys from one view of a region. */
 import { EngineError, type ReadView } from "@reefkv/engine"
-import { appendTimestamp, decodeMemcomparable, printable, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { slabVersioned } from "@reefkv/wire/internal"
+import {
+  appendTimestamp,
+  decodeMemcomparable,
+  printable,
+  slabVersioned,
+  TIMESTAMP_MAX,
+  timestampOf
+} from "@reefkv/wire"
 import type { LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import { decodeStoredLock, type StoredLock } from "./SharedLocks.ts"

@@ -1,7 +1,6 @@
 /** The context of one request for one transaction. It reads the region, and collects the writes for one proposal. */
 import type { WriteCommand } from "@reefkv/core"
-import { equalBytes } from "@reefkv/wire"
-import { slabVersioned } from "@reefkv/wire/internal"
+import { equalBytes, slabVersioned } from "@reefkv/wire"
 import { encodeLock, type LockRecord } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"

@@ -2,10 +2,19 @@
  * Builds one page of a scan, as the encoded pairs of its reply. Each byte is taken from the reply's budget before it is
  * allocated.
  */
+
+import type { RowCursor } from "@reefkv/engine"
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import type { RowCursor } from "@reefkv/engine/internal"
-import { type kvrpcpb, pairBytes } from "@reefkv/wire"
-import { decodedLength, type EncodedList, KeyForm, PAIR_BYTES, PairsField, PairWriter } from "@reefkv/wire/internal"
+import {
+  decodedLength,
+  type EncodedList,
+  KeyForm,
+  type kvrpcpb,
+  PAIR_BYTES,
+  PairsField,
+  PairWriter,
+  pairBytes
+} from "@reefkv/wire"
 import { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused } from "../region/Walk.ts"

@@ -2,10 +2,8 @@
  * Fetches the long values of a scan, which are in the `default` column family. It queues their keys as offsets into the
  * scanned rows, and reads them in batches.
  */
-import { type ReadView, versionBytes } from "@reefkv/engine"
-import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
-import { timestampOf } from "@reefkv/wire"
-import { copyInto, LastView, newBytes } from "@reefkv/wire/internal"
+import { type ReadView, RowCursor, scanWithCursor, versionBytes } from "@reefkv/engine"
+import { copyInto, LastView, newBytes, timestampOf } from "@reefkv/wire"
 import { missingValue } from "./MvccReader.ts"
 import { putStartTs } from "./WriteRecord.ts"
 

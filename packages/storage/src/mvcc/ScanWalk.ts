@@ -16,8 +16,7 @@
  * have many versions. Where earlier scans have left summary blocks (summary/BlockSummary.ts), the walk scans no rows.
  * It looks up the keys that a block lists, or adds the block's count.
  */
-import { type ReadView, versionBytes } from "@reefkv/engine"
-import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
+import { type ReadView, RowCursor, scanWithCursor, versionBytes } from "@reefkv/engine"
 import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey, timestampOf } from "@reefkv/wire"
 import type { Refused, Walk } from "../region/Walk.ts"
 import { countRowsMax, type KeyCount, rowsPerLock } from "./KeyCount.ts"

@@ -7,7 +7,7 @@
  * `onWrites`. Keys with the same hash share a bound, so a bound can be too high, which only costs the search.
  */
 import type { WriteCommand } from "@reefkv/core"
-import { hashOf } from "@reefkv/engine/internal"
+import { hashOf } from "@reefkv/engine"
 import { TIMESTAMP_BYTES, timestampOf } from "@reefkv/wire"
 import { haveSameTimestamp } from "./MvccKey.ts"
 

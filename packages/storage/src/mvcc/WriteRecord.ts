@@ -9,9 +9,8 @@
  * fence", which protects a record that is written again after another replica has collected it. ReefKV does not need
  * the fence, because it collects garbage through the Raft log, identically on every replica.
  */
-import type { RowCursor } from "@reefkv/engine/internal"
-import { Reader, Writer } from "@reefkv/wire"
-import { newBytes } from "@reefkv/wire/internal"
+import type { RowCursor } from "@reefkv/engine"
+import { newBytes, Reader, Writer } from "@reefkv/wire"
 import { readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
 
 export type WriteType = "put" | "delete" | "lock" | "rollback"

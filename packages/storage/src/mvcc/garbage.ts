@@ -13,7 +13,7 @@
 
 import type { SafePoint, WriteCommand } from "@reefkv/core"
 import type { EngineError, ReadView } from "@reefkv/engine"
-import { isCorruption, RowCursor, scanWithCursor } from "@reefkv/engine/internal"
+import { isCorruption, RowCursor, scanWithCursor } from "@reefkv/engine"
 import {
   appendTimestamp,
   compareBytes,

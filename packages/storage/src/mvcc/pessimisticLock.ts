@@ -5,8 +5,7 @@
  * With wake-up mode ForceLock the key is locked in spite of the conflict, and the reply has the newer version.
  * Source: tikv `src/storage/txn/actions/acquire_pessimistic_lock.rs`.
  */
-import { kvrpcpb } from "@reefkv/wire"
-import { RERUN_SOURCE } from "@reefkv/wire/internal"
+import { kvrpcpb, RERUN_SOURCE } from "@reefkv/wire"
 import { aborted, alreadyExists, type KeyFailure, keyIsLocked, keyIsShared, writeConflict } from "./KeyFailure.ts"
 import type { LockRecord } from "./LockRecord.ts"
 import { type MvccKey, mvccKey } from "./MvccKey.ts"

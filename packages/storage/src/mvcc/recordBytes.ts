@@ -2,8 +2,7 @@
  * The parts of which lock and write records are made, in TiKV's form: variable-length integers, eight-byte big-endian
  * integers, and byte strings whose length is a signed variable-length integer.
  */
-import { getUint64, partOfBytes, putUint64, type Reader, WireError } from "@reefkv/wire"
-import { newBytes } from "@reefkv/wire/internal"
+import { getUint64, newBytes, partOfBytes, putUint64, type Reader, WireError } from "@reefkv/wire"
 
 const INITIAL_BYTES = 512
 /** A variable-length integer of 64 bits takes at most this many bytes. */

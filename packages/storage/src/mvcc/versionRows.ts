@@ -2,10 +2,10 @@
  * Helpers for the rows of the `write` column family during a scan. Most of them work on the raw bytes, without decoding
  * or copying.
  */
+
+import type { RowCursor } from "@reefkv/engine"
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import type { RowCursor } from "@reefkv/engine/internal"
-import { appendTimestamp, EMPTY, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { copyInto, newBytes } from "@reefkv/wire/internal"
+import { appendTimestamp, copyInto, EMPTY, newBytes, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import { MvccReader } from "./MvccReader.ts"
 import { decodeWrite, encodeWrite } from "./WriteRecord.ts"
 

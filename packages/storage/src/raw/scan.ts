@@ -7,9 +7,8 @@
  * and its reply then has a `PageCut`.
  */
 
-import { type kvrpcpb, services } from "@reefkv/wire"
-import { PairsField, PairWriter, releasePairs, withEncodedList } from "@reefkv/wire/internal"
-import type { Reservation } from "@reefkv/wire/internal/replies"
+import type { Reservation } from "@reefkv/wire"
+import { type kvrpcpb, PairsField, PairWriter, releasePairs, services, withEncodedList } from "@reefkv/wire"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { askedRange } from "../command/Needs.ts"
 import { PageFill } from "../region/PageFill.ts"

@@ -1,8 +1,18 @@
 /** Walks over raw entries. PairWalk collects the live pairs for a scan, and ChecksumWalk computes their checksum. */
 import type { ReadView } from "@reefkv/engine"
-import { RowCursor, scanWithCursor } from "@reefkv/engine/internal"
-import { isExpired, type KeyRange, nextKey, type RawChecksum } from "@reefkv/wire"
-import { decodedLength, KeyForm, PAIR_BYTES, type PairWriter, rawExpiry, rawValueEnd } from "@reefkv/wire/internal"
+import { RowCursor, scanWithCursor } from "@reefkv/engine"
+import {
+  decodedLength,
+  isExpired,
+  KeyForm,
+  type KeyRange,
+  nextKey,
+  PAIR_BYTES,
+  type PairWriter,
+  type RawChecksum,
+  rawExpiry,
+  rawValueEnd
+} from "@reefkv/wire"
 import type { StorageConfig } from "../command/StorageConfig.ts"
 import { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"

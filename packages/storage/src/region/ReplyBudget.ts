@@ -1,7 +1,7 @@
 /** The bytes that the pairs of one reply may take. */
 
+import type { Reservation } from "@reefkv/wire"
 import { REPLY_TOO_LARGE } from "@reefkv/wire"
-import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Refused } from "./Walk.ts"
 
 /** Bytes a pair costs in a reply besides its key and value. */

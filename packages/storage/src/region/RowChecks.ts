@@ -5,7 +5,7 @@
  */
 import type { RouterService } from "@reefkv/core"
 import type { ColumnFamily, EngineError, EngineService, RaftLogService } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { verifyRows } from "@reefkv/engine"
 import { type KeyRange, type metapb, type RegionId, rangesOverlap } from "@reefkv/wire"
 import { Effect, Semaphore } from "effect"
 

@@ -1,10 +1,8 @@
 /** Converts engine and decoding failures during a read into region errors for the client. */
 
 import type { RouterService } from "@reefkv/core"
-import { EngineError } from "@reefkv/engine"
-import { withOnlyCopyAdvice } from "@reefkv/engine/internal"
-import { type errorpb, type RegionId, regionError, WireError } from "@reefkv/wire"
-import { DATA_DAMAGED } from "@reefkv/wire/internal"
+import { EngineError, withOnlyCopyAdvice } from "@reefkv/engine"
+import { DATA_DAMAGED, type errorpb, type RegionId, regionError, WireError } from "@reefkv/wire"
 
 /**
  * Returns the region error for an engine failure. Corruption is also reported to the store, which halts the region's

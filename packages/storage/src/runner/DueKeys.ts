@@ -12,8 +12,7 @@
  * Cost: one copy of the key for each written version, and at most `bytesMax` of memory. Nothing is stored on disk.
  */
 import type { RegionObserver, WriteCommand, WriteObserver } from "@reefkv/core"
-import { mapKey, type RegionId, TIMESTAMP_BYTES, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
-import { copyInto } from "@reefkv/wire/internal"
+import { copyInto, mapKey, type RegionId, TIMESTAMP_BYTES, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import { haveSameTimestamp } from "../mvcc/MvccKey.ts"
 import type { SafePoints } from "../mvcc/SafePoints.ts"
 import { isRollback } from "../mvcc/WriteRecord.ts"

@@ -5,8 +5,7 @@
  * `restoreFenceMs`. A restore that replaces the fence waits longer than that before it writes, so every write of the
  * earlier restore precedes its own in the region's log.
  */
-import { regionError } from "@reefkv/wire"
-import { fenceIn, restoreFenceMs } from "@reefkv/wire/internal"
+import { fenceIn, regionError, restoreFenceMs } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
 import type { ClientCall, Done } from "../command/ClientCall.ts"
 import type { CommandRequest } from "../command/Command.ts"

@@ -5,8 +5,7 @@
  *
  * A plan that fails to reserve memory must not write.
  */
-import { regionError } from "@reefkv/wire"
-import { noMemoryText, type Reservation, waitersText } from "@reefkv/wire/internal/replies"
+import { noMemoryText, type Reservation, regionError, waitersText } from "@reefkv/wire"
 import type { ClientCall, Done } from "../command/ClientCall.ts"
 import type { CommandRequest } from "../command/Command.ts"
 

@@ -9,9 +9,19 @@
  * another store.
  */
 
-import { EMPTY, type KeyRange, kvrpcpb, prefixEnd, services, TIMESTAMP_MAX } from "@reefkv/wire"
-import { PairPage, PairsField, slabJoin, withEncodedList } from "@reefkv/wire/internal"
-import type { Reservation } from "@reefkv/wire/internal/replies"
+import type { Reservation } from "@reefkv/wire"
+import {
+  EMPTY,
+  type KeyRange,
+  kvrpcpb,
+  PairPage,
+  PairsField,
+  prefixEnd,
+  services,
+  slabJoin,
+  TIMESTAMP_MAX,
+  withEncodedList
+} from "@reefkv/wire"
 import type { Command, Environment } from "../command/Command.ts"
 import type { LeaseReads } from "../command/LeaseReads.ts"
 import { askedRange } from "../command/Needs.ts"

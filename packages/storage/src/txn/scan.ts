@@ -6,8 +6,7 @@
  * With `countLimit`, a ReefKV extension, the scan counts the keys instead of returning them (KeyCount.ts).
  */
 
-import { kvrpcpb, services, toRegionBound } from "@reefkv/wire"
-import { PairsField, releasePairs, withEncodedList } from "@reefkv/wire/internal"
+import { kvrpcpb, PairsField, releasePairs, services, toRegionBound, withEncodedList } from "@reefkv/wire"
 import type { Command, Environment, Plan } from "../command/Command.ts"
 import { keyFilterOf, setKeyFilter } from "../command/keyFilter.ts"
 import { askedRange } from "../command/Needs.ts"

@@ -10,8 +10,16 @@
  * So the keys that were read need no latches. Commits that share C take effect in the order of their checks, and no
  * snapshot lies between them.
  */
-import { compareBytes, compareEnds, type KeyRange, kvrpcpb, type metapb, TIMESTAMP_MAX } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import {
+  CHECKED_KEYS_MAX,
+  CHECKED_RANGES_MAX,
+  compareBytes,
+  compareEnds,
+  type KeyRange,
+  kvrpcpb,
+  type metapb,
+  TIMESTAMP_MAX
+} from "@reefkv/wire"
 import type { Environment } from "../command/Command.ts"
 import { orKeyError } from "../mvcc/KeyFailure.ts"
 import { mvccKey } from "../mvcc/MvccKey.ts"

@@ -8,8 +8,10 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { defaultStorageConfig, destroyRangeMsMax, makeStorage, unsafeDestroyRange } from "../../src/index.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { destroyRangeMsMax, unsafeDestroyRange } from "../../src/admin/unsafeDestroyRange.ts"
+import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
+import { makeStorage } from "../../src/Storage.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 import { bytes, wholeRegion } from "../support/world.ts"
 
 const families = ["default", "lock", "write"] as const

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { LoadedRows } from "../../src/backup/LoadedRows.ts"
-import { defaultStorageConfig } from "../../src/index.ts"
+import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { bytes } from "../support/world.ts"
 
 test("a bulk load writes no row for a key or value that the store would refuse", () => {

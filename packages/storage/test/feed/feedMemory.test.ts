@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test"
-import { cdcpb } from "@reefkv/wire"
-import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { cdcpb, ReplyMemory } from "@reefkv/wire"
 import { FeedStream, type Registration } from "../../src/feed/FeedStream.ts"
 
 test("the events that wait for a client stay within its share of the memory for replies", () => {

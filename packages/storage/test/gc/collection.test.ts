@@ -17,13 +17,15 @@ import {
 } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { checkLeader, confirmLeaders } from "../../src/gc/checkLeader.ts"
 import { ClientOutage } from "../../src/gc/endExpired.ts"
 import { RecentUses } from "../../src/gc/RecentUses.ts"
-import { commandOf, defaultStorageConfig, makeStorage } from "../../src/index.ts"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
 import { encodeWrite } from "../../src/mvcc/WriteRecord.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { commandOf } from "../../src/runner/commands.ts"
+import { makeStorage } from "../../src/Storage.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 import { bytes, wholeRegion } from "../support/world.ts"
 
 const { KvGet, KvPrewrite, KvResolveLock, KvScan } = services.Tikv.methods

@@ -5,8 +5,10 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { composeTimestamp, encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { defaultStorageConfig, makeStorage, rawPut, type StorageConfig } from "../../src/index.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { defaultStorageConfig, type StorageConfig } from "../../src/command/StorageConfig.ts"
+import { rawPut } from "../../src/raw/put.ts"
+import { makeStorage } from "../../src/Storage.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 import { bytes, text, wholeRegion } from "../support/world.ts"
 
 const run = (body: Effect.Effect<void, never, Scope.Scope>): Promise<void> =>

@@ -3,8 +3,15 @@
 import { expect, test } from "bun:test"
 import type { WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
-import { appendTimestamp, compareBytes, EMPTY, encodeMemcomparable, mapKey, timestampOf } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import {
+  appendTimestamp,
+  compareBytes,
+  EMPTY,
+  encodeMemcomparable,
+  firstNotBelow,
+  mapKey,
+  timestampOf
+} from "@reefkv/wire"
 import { seedRange } from "../../../../scripts/testSeed.ts"
 import { KeyCount } from "../../src/mvcc/KeyCount.ts"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"
@@ -16,7 +23,7 @@ import { BlockSummary } from "../../src/mvcc/summary/BlockSummary.ts"
 import { afterVersions } from "../../src/mvcc/versionRows.ts"
 import { decodeWrite, encodeWrite, isChange, type WriteRecord } from "../../src/mvcc/WriteRecord.ts"
 import { ReplyBudget } from "../../src/region/ReplyBudget.ts"
-import { differenceFromPlainScan } from "../../src/testing/index.ts"
+import { differenceFromPlainScan } from "../../src/testing/plainScan.ts"
 import { bytes } from "../support/world.ts"
 
 type Rows = Array<{ readonly key: Uint8Array; readonly value: Uint8Array }>

@@ -1,7 +1,7 @@
 /** Single summary blocks: how they are built, joined, marked and dropped, and how much memory the summary counts. */
 import { describe, expect, test } from "bun:test"
 import type { WriteCommand } from "@reefkv/core"
-import { RowCursor } from "@reefkv/engine/internal"
+import { RowCursor } from "@reefkv/engine"
 import { appendTimestamp, EMPTY, mapKey } from "@reefkv/wire"
 import { type Block, caughtUp, joined, memoryOf, openEnd } from "../../src/mvcc/summary/Block.ts"
 import { BlockBuilder } from "../../src/mvcc/summary/BlockBuilder.ts"

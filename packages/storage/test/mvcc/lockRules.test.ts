@@ -1,7 +1,6 @@
 /** The rules for taking, ending and meeting a lock, each on both sides of its bound. The transaction starts at 50. */
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
-import { RERUN_SOURCE } from "@reefkv/wire/internal"
+import { composeTimestamp, kvrpcpb, RERUN_SOURCE, TIMESTAMP_MAX } from "@reefkv/wire"
 import { commitKey } from "../../src/mvcc/commit.ts"
 import type { MvccTxn } from "../../src/mvcc/MvccTxn.ts"
 import { lockPessimistically } from "../../src/mvcc/pessimisticLock.ts"

@@ -1,7 +1,7 @@
 /** The page of a scan against a plain model, on a view whose cursor has offsets into buffers that it overwrites after each step. */
 import { expect, test } from "bun:test"
 import type { ColumnFamily, ReadView, ScanOptions } from "@reefkv/engine"
-import { RowCursor } from "@reefkv/engine/internal"
+import { RowCursor } from "@reefkv/engine"
 import { appendTimestamp, compareBytes, EMPTY, encodeMemcomparable, keyInRange, pairBytes } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { encodeLock } from "../../src/mvcc/LockRecord.ts"

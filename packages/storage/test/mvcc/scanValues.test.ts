@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { RowCursor } from "@reefkv/engine/internal"
+import { RowCursor } from "@reefkv/engine"
 import { appendTimestamp } from "@reefkv/wire"
 import { ScanValues } from "../../src/mvcc/ScanValues.ts"
 import { encodeWrite } from "../../src/mvcc/WriteRecord.ts"

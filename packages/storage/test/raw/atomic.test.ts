@@ -1,6 +1,11 @@
 import { describe, expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import { KeyLatches, rawBatchPut, rawCompareAndSwap, rawDelete, rawGet, rawPut } from "../../src/index.ts"
+import { KeyLatches } from "../../src/command/KeyLatches.ts"
+import { rawBatchPut } from "../../src/raw/batchPut.ts"
+import { rawCompareAndSwap } from "../../src/raw/compareAndSwap.ts"
+import { rawDelete } from "../../src/raw/delete.ts"
+import { rawGet } from "../../src/raw/get.ts"
+import { rawPut } from "../../src/raw/put.ts"
 import { bytes, makeWorld, text, type World } from "../support/world.ts"
 
 const withWorld = async (body: (w: World) => Promise<void>, latchWaitersMax = 1_024): Promise<void> => {

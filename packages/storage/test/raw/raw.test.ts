@@ -2,21 +2,18 @@ import { afterEach, describe, expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { crc64, kvrpcpb, regionError } from "@reefkv/wire"
 import { Effect } from "effect"
-import {
-  rawBatchDelete,
-  rawBatchGet,
-  rawBatchPut,
-  rawBatchScan,
-  rawChecksum,
-  rawCompareAndSwap,
-  rawDelete,
-  rawDeleteRange,
-  rawGet,
-  rawGetKeyTtl,
-  rawPut,
-  rawScan,
-  type StorageConfig
-} from "../../src/index.ts"
+import type { StorageConfig } from "../../src/command/StorageConfig.ts"
+import { rawBatchDelete } from "../../src/raw/batchDelete.ts"
+import { rawBatchGet } from "../../src/raw/batchGet.ts"
+import { rawBatchPut } from "../../src/raw/batchPut.ts"
+import { rawChecksum } from "../../src/raw/checksum.ts"
+import { rawCompareAndSwap } from "../../src/raw/compareAndSwap.ts"
+import { rawDelete } from "../../src/raw/delete.ts"
+import { rawDeleteRange } from "../../src/raw/deleteRange.ts"
+import { rawGet } from "../../src/raw/get.ts"
+import { rawGetKeyTtl } from "../../src/raw/getKeyTtl.ts"
+import { rawPut } from "../../src/raw/put.ts"
+import { rawBatchScan, rawScan } from "../../src/raw/scan.ts"
 import { bytes, makeWorld, putAll, text, type World } from "../support/world.ts"
 
 const open: Array<World> = []

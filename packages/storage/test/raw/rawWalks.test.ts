@@ -1,7 +1,6 @@
 /** How many rows a raw scan asks of the engine, which reads ahead up to that limit. */
 import { expect, test } from "bun:test"
-import { EMPTY, encodeRawValue } from "@reefkv/wire"
-import { PairsField, PairWriter } from "@reefkv/wire/internal"
+import { EMPTY, encodeRawValue, PairsField, PairWriter } from "@reefkv/wire"
 import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { PairWalk } from "../../src/raw/walks.ts"
 import { ReplyBudget } from "../../src/region/ReplyBudget.ts"

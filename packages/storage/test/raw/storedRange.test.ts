@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
 import { encodeMemcomparable } from "@reefkv/wire"
-import { defaultStorageConfig } from "../../src/index.ts"
+import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { storedRange } from "../../src/raw/storedRange.ts"
 
 test("a range with a bound far above the limit for keys is refused", () => {

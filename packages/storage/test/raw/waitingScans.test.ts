@@ -1,10 +1,9 @@
 /** Long scans that find no free slot. The store has one slot, and reads two entries in each event-loop tick. */
 import { afterEach, expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
-import { ReplyMemory } from "@reefkv/wire/internal/replies"
+import { kvrpcpb, ReplyMemory } from "@reefkv/wire"
 import { Clock, Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
-import { rawScan } from "../../src/index.ts"
+import { rawScan } from "../../src/raw/scan.ts"
 import { cancelScanWaits, scanCaller, scanWaitersMax, scanWaitMsMax } from "../../src/region/ScanSlots.ts"
 import { bytes, makeWorld, putAll } from "../support/world.ts"
 

@@ -6,9 +6,9 @@
  * is written as `<…>`, and any text except "" is equal to it.
  */
 import { gunzipSync } from "node:zlib"
-import { decode, encode, kvrpcpb, type Method, services } from "@reefkv/wire"
-import { RESOLVER_SOURCE } from "@reefkv/wire/internal"
-import { type CommandRequest, commandOf } from "../../src/index.ts"
+import { decode, encode, kvrpcpb, type Method, RESOLVER_SOURCE, services } from "@reefkv/wire"
+import type { CommandRequest } from "../../src/command/Command.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { makeWorld } from "../support/world.ts"
 
 type Json = string | number | boolean | ReadonlyArray<Json> | { readonly [name: string]: Json }

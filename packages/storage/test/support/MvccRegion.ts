@@ -8,7 +8,7 @@ import { MvccReader } from "../../src/mvcc/MvccReader.ts"
 import { MvccTxn } from "../../src/mvcc/MvccTxn.ts"
 import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
 import { decodeWrite, isProtectedRollback, type WriteRecord } from "../../src/mvcc/WriteRecord.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 import { bytes, text, wholeRegion } from "./world.ts"
 
 export const keyNamed = (name: string): MvccKey => mvccKey(bytes(name))

@@ -31,7 +31,7 @@ import { rollbackKey } from "../../src/mvcc/rollback.ts"
 import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"
 import { checkSecondaryLocks, checkTxnStatus } from "../../src/mvcc/txnStatus.ts"
 import { decodeWrite, isProtectedRollback } from "../../src/mvcc/WriteRecord.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 import { garbageOf } from "./garbage.ts"
 import { bytes, text, wholeRegion } from "./world.ts"
 

@@ -1,6 +1,7 @@
 /** Transactions of one store, with timestamps that the test chooses. */
 import { kvrpcpb, services } from "@reefkv/wire"
-import { commandOf, type StorageConfig } from "../../src/index.ts"
+import type { StorageConfig } from "../../src/command/StorageConfig.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { bytes, makeWorld, text, type World } from "./world.ts"
 
 const methods = services.Tikv.methods

@@ -1,22 +1,16 @@
 /** The raw commands of one store with a MemoryRouter, and clocks that tests set. */
-import type { RaftLogService } from "@reefkv/engine"
-import type { Digests } from "@reefkv/engine/internal"
+import type { Digests, RaftLogService } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import type { kvrpcpb, metapb } from "@reefkv/wire"
 import { kvrpcpb as kv, metapb as meta } from "@reefkv/wire"
 import { Clock, Effect, Exit, Logger, Scope } from "effect"
+import type { Command, CommandRequest } from "../../src/command/Command.ts"
+import { defaultStorageConfig, type StorageConfig } from "../../src/command/StorageConfig.ts"
+import type { TransactionStepSink } from "../../src/command/TransactionSteps.ts"
 import { ClientOutage } from "../../src/gc/endExpired.ts"
-import {
-  type Command,
-  type CommandRequest,
-  defaultStorageConfig,
-  makeStorage,
-  rawBatchPut,
-  type Storage,
-  type StorageConfig,
-  type TransactionStepSink
-} from "../../src/index.ts"
-import { MemoryRouter } from "../../src/testing/index.ts"
+import { rawBatchPut } from "../../src/raw/batchPut.ts"
+import { makeStorage, type Storage } from "../../src/Storage.ts"
+import { MemoryRouter } from "../../src/testing/MemoryRouter.ts"
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 export const text = (value: Uint8Array): string => new TextDecoder().decode(value)

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
-import { GIVEN_SOURCE } from "@reefkv/wire/internal"
+import { composeTimestamp, GIVEN_SOURCE, kvrpcpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
 import { CommitTimestamps } from "../../src/command/CommitTimestamps.ts"
 import { TxnMemory } from "../../src/mvcc/TxnMemory.ts"

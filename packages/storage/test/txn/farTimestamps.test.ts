@@ -1,11 +1,10 @@
 /** A timestamp that is over a minute beyond the scheduler's delays commits only until the scheduler answers. */
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, kvrpcpb, services } from "@reefkv/wire"
-import { GIVEN_SOURCE } from "@reefkv/wire/internal"
+import { composeTimestamp, GIVEN_SOURCE, kvrpcpb, services } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { commandOf } from "../../src/index.ts"
 import { farDistance, HighestTimestamp, spansMax } from "../../src/mvcc/HighestTimestamp.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes, text } from "../support/world.ts"
 

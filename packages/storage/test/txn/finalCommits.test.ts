@@ -1,7 +1,8 @@
 /** No request undoes a commit whose client has stopped before its last locks were gone, and none commits a transaction that has failed. */
 import { expect, spyOn, test } from "bun:test"
 import { composeTimestamp, encodeMemcomparable, kvrpcpb, type Method, services } from "@reefkv/wire"
-import { type CommandRequest, commandOf } from "../../src/index.ts"
+import type { CommandRequest } from "../../src/command/Command.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { bytes, makeWorld, text } from "../support/world.ts"
 
 const { KvBatchRollback, KvCheckTxnStatus, KvCleanup, KvCommit, KvGet, KvPrewrite, KvResolveLock } =

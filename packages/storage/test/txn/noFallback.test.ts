@@ -1,11 +1,10 @@
 /** client-rust cannot fall back to two phases. Its prewrite gets a commit timestamp that is not in the future, or an error. */
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, kvrpcpb, services } from "@reefkv/wire"
-import { GIVEN_SOURCE } from "@reefkv/wire/internal"
+import { composeTimestamp, GIVEN_SOURCE, kvrpcpb, services } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { latchedWaitMsMax, schedulerWaitersMax, schedulerWaitMsMax } from "../../src/command/SchedulerWaits.ts"
-import { commandOf } from "../../src/index.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"
 

@@ -2,7 +2,9 @@
 import { afterEach, expect, test } from "bun:test"
 import { backuppb, decodeItems, encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
-import { rawDeleteRange, rawPut, readBlock } from "../../src/index.ts"
+import { readBlock } from "../../src/backup/readBlock.ts"
+import { rawDeleteRange } from "../../src/raw/deleteRange.ts"
+import { rawPut } from "../../src/raw/put.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
 import { bytes, makeWorld, putAll, text, type World } from "../support/world.ts"
 

@@ -1,7 +1,6 @@
 /** The check of a prewrite's reads, on a store that knows its newest version. The transaction has read at 20. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { kvrpcpb } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX } from "@reefkv/wire/internal"
+import { CHECKED_KEYS_MAX, kvrpcpb } from "@reefkv/wire"
 import { VersionBounds } from "../../src/mvcc/VersionBounds.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test"
+import type { TransactionStep } from "../../src/command/TransactionSteps.ts"
 import { type StepShape, stepsPerSecondMax, TransactionSteps } from "../../src/command/TransactionSteps.ts"
-import type { TransactionStep } from "../../src/index.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { text } from "../support/world.ts"
 

@@ -1,7 +1,7 @@
 /** The limits of transactional requests and of their replies. */
 import { afterEach, expect, test } from "bun:test"
 import { kvrpcpb, REPLY_TOO_LARGE, services } from "@reefkv/wire"
-import { commandOf } from "../../src/index.ts"
+import { commandOf } from "../../src/runner/commands.ts"
 import { bytes, makeWorld, type World } from "../support/world.ts"
 
 let w: World

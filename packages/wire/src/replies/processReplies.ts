@@ -2,7 +2,7 @@
  * The single `ReplyMemory` of this process. It is shared by all listening ports, and by the guests (other processes)
  * that use this process's data directories.
  */
-import { type MemoryPlan, replyBytesOf, usualPlan } from "../internal/memory.ts"
+import { type MemoryPlan, replyBytesOf, usualPlan } from "../memory.ts"
 import { ReplyMemory } from "./ReplyMemory.ts"
 
 interface Timers {

@@ -1,7 +1,8 @@
 /** The contexts of the requests in one frame are mostly equal: they are encoded and decoded once. */
 import { expect, test } from "bun:test"
 import { decode, encode } from "../../src/codec/Codec.ts"
-import { kvrpcpb, tikvpb } from "../../src/index.ts"
+import * as kvrpcpb from "../../src/generated/kvrpcpb.ts"
+import * as tikvpb from "../../src/generated/tikvpb.ts"
 
 const contextOf = (regionId: number, requestSource = "") =>
   kvrpcpb.Context.create({ regionId, requestSource, regionEpoch: { confVer: 1, version: regionId } })

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "bun:test"
-import { decode, encode, eraftpb, raft_serverpb, sealed, tikvpb, WireError } from "../../src/index.ts"
+import { decode, encode } from "../../src/codec/Codec.ts"
+import { sealed } from "../../src/codec/sealed.ts"
+import { WireError } from "../../src/codec/WireError.ts"
+import * as eraftpb from "../../src/generated/eraftpb.ts"
+import * as raft_serverpb from "../../src/generated/raft_serverpb.ts"
+import * as tikvpb from "../../src/generated/tikvpb.ts"
 
 const batch = (size: number): tikvpb.BatchRaftMessage =>
   tikvpb.BatchRaftMessage.create({

@@ -1,46 +1,41 @@
 /** The forms of keys: known examples, order, and rejection of invalid bytes. */
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { WireError } from "../../src/codec/WireError.ts"
 import {
-  type ApiVersion,
-  appendTimestamp,
-  boundText,
   compareBytes,
   compareEnds,
-  decodeMemcomparable,
-  decodeRawValue,
-  encodeMemcomparable,
-  encodeRawValue,
-  encodeVersionedKey,
   equalBytes,
-  fromRegionBound,
-  fullBoundText,
   hex,
-  isExpired,
-  isMemcomparable,
-  KEYSPACE_ID_MAX,
-  type KeyMode,
   keyInRange,
-  keyOfVersioned,
-  keyspaceEnd,
-  keyspacePrefix,
-  keyText,
-  makeKeyCodec,
-  memcomparableLength,
   nextKey,
-  parseKeyText,
   parsePrintable,
   prefixEnd,
   printable,
   rangesOverlap,
+  startsWith
+} from "../../src/keys/bytes.ts"
+import {
+  type ApiVersion,
+  fromRegionBound,
+  KEYSPACE_ID_MAX,
+  type KeyMode,
+  keyspaceEnd,
+  keyspacePrefix,
+  makeKeyCodec,
   splitKeyspace,
-  startsWith,
-  timestampOf,
   toRegionBound,
-  toRegionKey,
-  ttlSeconds,
-  WireError
-} from "../../src/index.ts"
+  toRegionKey
+} from "../../src/keys/codec.ts"
+import { boundText, fullBoundText, keyText, parseKeyText } from "../../src/keys/keyText.ts"
+import {
+  decodeMemcomparable,
+  encodeMemcomparable,
+  isMemcomparable,
+  memcomparableLength
+} from "../../src/keys/memcomparable.ts"
+import { decodeRawValue, encodeRawValue, isExpired, ttlSeconds } from "../../src/keys/rawValue.ts"
+import { appendTimestamp, encodeVersionedKey, keyOfVersioned, timestampOf } from "../../src/keys/timestamp.ts"
 
 const options = { numRuns: 500 }
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)

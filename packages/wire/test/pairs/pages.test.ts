@@ -1,25 +1,14 @@
 /** An encoded list of pairs is the same on the wire, and for its readers, as an array of pairs. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
-import {
-  concatBytes,
-  decode,
-  decodeMemcomparable,
-  encode,
-  encodeMemcomparable,
-  kvrpcpb,
-  WireError
-} from "../../src/index.ts"
-import {
-  decodedLength,
-  encodedListOf,
-  KeyForm,
-  PairPage,
-  PairsField,
-  PairWriter,
-  releasePairs,
-  withEncodedList
-} from "../../src/internal/index.ts"
+import { decode, encode } from "../../src/codec/Codec.ts"
+import { encodedListOf, withEncodedList } from "../../src/codec/EncodedList.ts"
+import { WireError } from "../../src/codec/WireError.ts"
+import * as kvrpcpb from "../../src/generated/kvrpcpb.ts"
+import { concatBytes } from "../../src/keys/bytes.ts"
+import { decodedLength, decodeMemcomparable, encodeMemcomparable } from "../../src/keys/memcomparable.ts"
+import { PairPage } from "../../src/pairs/PairPage.ts"
+import { KeyForm, PairsField, PairWriter, releasePairs } from "../../src/pairs/PairWriter.ts"
 
 const { KeyError, KvPair, RawBatchGetResponse, RawScanResponse, ReadResponse, ScanResponse } = kvrpcpb
 const runs = { numRuns: 100 }

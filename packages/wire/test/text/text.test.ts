@@ -1,14 +1,8 @@
 /** Text files as people save them, and users' text on a terminal. */
 import { expect, test } from "bun:test"
-import {
-  linesOfFile,
-  parseKeyText,
-  TextReader,
-  terminalJson,
-  terminalLine,
-  terminalText,
-  textOfFile
-} from "../../src/index.ts"
+import { parseKeyText } from "../../src/keys/keyText.ts"
+import { linesOfFile, TextReader, textOfFile } from "../../src/text/TextReader.ts"
+import { terminalJson, terminalLine, terminalText } from "../../src/text/terminalText.ts"
 
 // The code units of Ċ and ഊ have the bytes of LF and CR.
 const lines = ["Müller\t1", "", "😀 Ċ ഊ \u0085 \ufffd", "last"]

@@ -4,8 +4,8 @@
  * because `awaitAnswers` holds the disturbance until that call has ended.
  */
 import { connect, type Kv, KvError } from "@reefkv/client"
-import { type StoreRegion, storeRegions } from "@reefkv/process/testing"
-import { Bystanders, type BystanderVerdict } from "@reefkv/sim/checkers"
+import { type StoreRegion, storeRegions } from "@reefkv/node/testing"
+import { Bystanders, type BystanderVerdict } from "@reefkv/sim-workloads"
 import { Effect } from "effect"
 import { type Cluster, within } from "../Cluster.ts"
 import { firstSplits } from "../Keys.ts"

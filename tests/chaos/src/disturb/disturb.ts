@@ -5,8 +5,8 @@
  */
 import { join } from "node:path"
 import type { Kv } from "@reefkv/client"
-import { fetchJson } from "@reefkv/process/testing"
-import { Rng } from "@reefkv/sim/rng"
+import { fetchJson } from "@reefkv/node/testing"
+import { Rng } from "@reefkv/sim"
 import { Effect } from "effect"
 import { type Cluster, type ClusterSetup, within } from "../Cluster.ts"
 import type { Member } from "../Member.ts"

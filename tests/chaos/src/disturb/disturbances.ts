@@ -1,6 +1,6 @@
 /** The disturbances that destroy nothing. Each begins, calls `hold` for as long as it is to last, and ends. */
 import { dirname, join } from "node:path"
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { type Cluster, elsewhere, within } from "../Cluster.ts"
 import type { Member } from "../Member.ts"
 import { FailingReads, type ReadFault } from "./FailingReads.ts"

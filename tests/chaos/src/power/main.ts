@@ -1,6 +1,6 @@
 /** `bun run chaos:power`: checks the states that a power loss can leave. */
 import { parseArgs } from "node:util"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { play } from "./play.ts"
 import { scenarioNamed, scenarioNames } from "./scenarios/all.ts"
 import { whyNoStrace } from "./strace.ts"

@@ -1,5 +1,5 @@
 /** Chooses when the power fails, and what is lost. */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { losses as allLosses, type Loss, totalLoss } from "./disk/Disk.ts"
 import { type DiskEvent, kindOf } from "./disk/DiskEvent.ts"
 import type { Scenario } from "./scenarios/Scenario.ts"

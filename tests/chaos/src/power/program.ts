@@ -1,6 +1,6 @@
 /** The process of one `Task`. */
 import { openSync, writeSync } from "node:fs"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { scenarioNamed } from "./scenarios/all.ts"
 import { acksFileOf, type CrashState, type Task } from "./Task.ts"
 

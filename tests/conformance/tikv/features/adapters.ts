@@ -4,14 +4,14 @@ import { collection } from "reefkv"
 import { drizzleOf, tablesOf } from "reefkv/drizzle"
 import { openSql } from "reefkv/sql"
 import { z } from "zod"
-import { Reader } from "../../../packages/reefkv/test/guide/Reader.ts"
+import { Reader } from "../../../product/guide/Reader.ts"
 import { connectOptionsOf } from "../clients.ts"
 import type { Scenarios } from "./Scenario.ts"
 
 export const adapters: Scenarios = {
   "the programs of adapters.md": async ({ cluster }) => {
     await using reader = new Reader("adapters.md")
-    const guide = await Bun.file(`${import.meta.dir}/../../../docs/guide/adapters.md`).text()
+    const guide = await Bun.file(`${import.meta.dir}/../../../../docs/guide/adapters.md`).text()
     const programs = guide.match(/(?<=^```ts\n).*?(?=^```$)/gms)?.filter((text) => text.includes("// → ")) ?? []
     ok(programs.length > 0)
     const connecting = `(await import("reefkv")).connect("${cluster.address}", ${JSON.stringify(connectOptionsOf(cluster))})`

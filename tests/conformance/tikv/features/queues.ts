@@ -1,7 +1,7 @@
 /** Queues with two clients, and in real time. */
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { queue, UnrecoverableError, unchecked } from "reefkv"
-import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
+import { numbers } from "../../../product/pairs/Feature.ts"
 import { until } from "../PdApi.ts"
 import type { Scenarios } from "./Scenario.ts"
 

@@ -1,11 +1,11 @@
-/** The table of all features in packages/reefkv/test/pairs, which compares their results with a model. */
+/** The table of all features in tests/product/pairs, which compares their results with a model. */
 import { deepEqual } from "node:assert/strict"
 import { join } from "node:path"
 import type { ConnectOptions, DatabaseEvent } from "reefkv"
-import { paired } from "../../../packages/reefkv/test/pairs/cases.ts"
-import { features } from "../../../packages/reefkv/test/pairs/features/all.ts"
-import { laneNames } from "../../../packages/reefkv/test/pairs/Model.ts"
-import { runCase } from "../../../packages/reefkv/test/pairs/runCase.ts"
+import { paired } from "../../../product/pairs/cases.ts"
+import { features } from "../../../product/pairs/features/all.ts"
+import { laneNames } from "../../../product/pairs/Model.ts"
+import { runCase } from "../../../product/pairs/runCase.ts"
 import { connectTo, startCtl } from "../clients.ts"
 import type { TikvCluster } from "../TikvCluster.ts"
 import { isProblem } from "./Scenario.ts"

@@ -1,8 +1,8 @@
 /** Transactions of two clients that contend, so that the store's locks and conflicts decide. */
 import { deepEqual, equal, match, ok } from "node:assert/strict"
-import { spawnProcess } from "@reefkv/process/testing"
+import { spawnProcess } from "@reefkv/node/testing"
 import { collection, unchecked } from "reefkv"
-import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
+import { numbers } from "../../../product/pairs/Feature.ts"
 import { reasonOf } from "../checks.ts"
 import { connectOptionsOf } from "../clients.ts"
 import { until, waitTimeoutMs } from "../PdApi.ts"

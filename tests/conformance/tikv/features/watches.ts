@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { randomBytes } from "node:crypto"
 import { collection, unchecked } from "reefkv"
-import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
+import { numbers } from "../../../product/pairs/Feature.ts"
 import { take } from "../checks.ts"
 import { decodeUtf8, type Scenarios } from "./Scenario.ts"
 

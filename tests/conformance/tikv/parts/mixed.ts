@@ -1,6 +1,6 @@
 /** The two kinds of store cannot read each other's snapshots, so a cluster must not get both. */
 import { equal, match, notEqual } from "node:assert/strict"
-import { flagArgs, freeAddresses } from "@reefkv/process/testing"
+import { flagArgs, freeAddresses } from "@reefkv/node/testing"
 import { check, runPart } from "../checks.ts"
 import { startCluster } from "../clients.ts"
 import { runFeatures } from "../features/sweep.ts"

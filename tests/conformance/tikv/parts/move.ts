@@ -1,9 +1,9 @@
 /** Runs the commands of docs/guide/move-to-tikv.md while a program writes: from a node to TiKV, and back to a new node. */
 import { deepEqual, equal, match, ok } from "node:assert/strict"
-import { freeAddresses } from "@reefkv/process/testing"
+import { freeAddresses } from "@reefkv/node/testing"
 import { collection, connect, type Database, queue, unchecked } from "reefkv"
-import { makePrograms } from "../../../packages/reefkv/test/backup/programs.ts"
-import { Reader } from "../../../packages/reefkv/test/guide/Reader.ts"
+import { makePrograms } from "../../../product/backup/programs.ts"
+import { Reader } from "../../../product/guide/Reader.ts"
 import { reasonOf, runPart, step, take } from "../checks.ts"
 import { connectTo, outputOf, startCluster, timeoutMs } from "../clients.ts"
 import { until, waitTimeoutMs } from "../PdApi.ts"

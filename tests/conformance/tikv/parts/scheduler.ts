@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict"
 import { randomBytes } from "node:crypto"
 import { collection, unchecked } from "reefkv"
-import { numbers } from "../../../packages/reefkv/test/pairs/Feature.ts"
+import { numbers } from "../../../product/pairs/Feature.ts"
 import { check, runPart, step } from "../checks.ts"
 import { connectTo, ctl, startCluster } from "../clients.ts"
 import { runFeatures } from "../features/sweep.ts"

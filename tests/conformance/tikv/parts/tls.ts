@@ -1,7 +1,7 @@
 /** PD, TiKV and our clients, all with the certificates of `ctl certs`. */
 import { equal, match } from "node:assert/strict"
 import { join } from "node:path"
-import { makeWorkplace } from "@reefkv/process/testing"
+import { makeWorkplace } from "@reefkv/node/testing"
 import { connect } from "reefkv"
 import { ctl as localCtl } from "../../cluster.ts"
 import { check, reasonOf, runPart } from "../checks.ts"

@@ -1,6 +1,6 @@
 /** The exhaustive searches of the late-request sweep. See README.md. */
 import { expect, test } from "bun:test"
-import { inPart } from "../../../../../scripts/hunt/part.ts"
+import { inPart } from "../../../../scripts/hunt/part.ts"
 import { casesPassed, pairs, singles } from "./searches.ts"
 import { ways } from "./ways.ts"
 

@@ -4,7 +4,7 @@
  * request, and gives up at the lock of another transaction.
  */
 import { kvrpcpb } from "@reefkv/wire"
-import { batchedMethods } from "../../../../client/test/tikv/batched.ts"
+import { batchedMethods } from "../../../../packages/client/test/tikv/batched.ts"
 import { errorsIn } from "../accidents.ts"
 import type { StoreView } from "../StoreView.ts"
 import type { Network, World } from "../World.ts"

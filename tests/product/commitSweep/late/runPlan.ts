@@ -1,7 +1,7 @@
 /** Runs one plan, and returns its steps and the rules that it breaks. */
 import { equalBytes, kvrpcpb, physicalMsOf } from "@reefkv/wire"
-import { makeKv } from "../../../../client/src/facade/Kv.ts"
-import type { BatchedRequest } from "../../../../network-client/src/store/BatchLane.ts"
+import { makeKv } from "../../../../packages/client/src/facade/Kv.ts"
+import type { BatchedRequest } from "../../../../packages/client/src/store/BatchLane.ts"
 import { errorsIn, keysOf, kindOf } from "../accidents.ts"
 import { StoreView } from "../StoreView.ts"
 import { makeWorld, type Network } from "../World.ts"

@@ -1,6 +1,6 @@
 /** The part of the late-request sweep that CI runs. See README.md. */
 import { expect, test } from "bun:test"
-import { seedRange } from "../../../../../scripts/testSeed.ts"
+import { seedRange } from "../../../../scripts/testSeed.ts"
 import { runPlan } from "./runPlan.ts"
 import { casesPassed, changes, drawn, everyArrival } from "./searches.ts"
 import { ways } from "./ways.ts"

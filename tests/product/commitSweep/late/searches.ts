@@ -1,5 +1,5 @@
 /** The searches over the plans of the late-request sweep. Each yields the cases that it has run. */
-import { Rng } from "../../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../../packages/sim/src/world/Rng.ts"
 import { type Disturbance, fates, type Late, type Plan, pauses, regionChanges, rivals } from "./Plan.ts"
 import { type Result, runPlan } from "./runPlan.ts"
 import { ways } from "./ways.ts"

@@ -1,9 +1,9 @@
 /** The transactions of the late-request sweep. Each adds 1 to the counters that it writes. */
 
-import { add } from "../../../../database/src/counters/counters.ts"
-import { storedKey } from "../../../../database/src/store/storedKey.ts"
-import { decodeValue, encodeValue } from "../../../../format/src/values.ts"
-import { smallBytesMax } from "../../../../network-client/src/txn/commit/CommitPlan.ts"
+import { smallBytesMax } from "../../../../packages/client/src/txn/commit/CommitPlan.ts"
+import { add } from "../../../../packages/database/src/counters/counters.ts"
+import { decodeValue, encodeValue } from "../../../../packages/database/src/format/values.ts"
+import { storedKey } from "../../../../packages/database/src/store/storedKey.ts"
 
 /** "a" and "c" are in one region, and "x" is in a second one. Two long keys are too many bytes for a small transaction. */
 export const bytesOf = (key: string, isLong = false): Uint8Array =>

@@ -1,5 +1,5 @@
 /** `bun findPlanted.ts NAME` prints the rules that a planted bug breaks. A bug needs a process of its own. */
-import { plant } from "../../../../sim/src/mutants/plant.ts"
+import { plant } from "../../../sim/src/mutants/plant.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
 const bug = plantedBugs.find(({ name }) => name === process.argv[2])

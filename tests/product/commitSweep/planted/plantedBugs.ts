@@ -1,5 +1,5 @@
 /** Bugs that the late-request sweep and the generated transactions must find, each with a case that finds it. */
-import type { Patch } from "../../../../sim/src/mutants/Mutant.ts"
+import type { Patch } from "../../../sim/src/mutants/Mutant.ts"
 import type { Plan } from "../late/Plan.ts"
 
 export interface PlantedBug extends Patch {

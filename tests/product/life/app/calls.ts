@@ -1,6 +1,6 @@
 /** All that a process of the application can be asked to do. Each function gets the open application and the call. */
 import { Clock, Effect } from "effect"
-import * as reefkv from "../../../src/index.ts"
+import * as reefkv from "../../../../packages/reefkv/src/index.ts"
 import { agedDefinitions } from "../../releases/agedSample.ts"
 import { definitions, hex } from "../../releases/sample.ts"
 import { definitionsOf } from "./definitions.ts"

@@ -3,7 +3,7 @@
  * Version 3 renames the indexed field `city` to `town`, by a migration with a way back.
  */
 import { z } from "zod"
-import { collection, queue, unchecked } from "../../../src/index.ts"
+import { collection, queue, unchecked } from "../../../../packages/reefkv/src/index.ts"
 
 const first = z.object({ name: z.string(), email: z.string(), city: z.string(), stamp: z.number() })
 const second = first.extend({

@@ -1,6 +1,6 @@
 /** One process of the application. It runs the calls that Instance.ts sends, and reports every event and warning. */
 import { terminalLine } from "@reefkv/wire"
-import { open } from "../../../src/index.ts"
+import { open } from "../../../../packages/reefkv/src/index.ts"
 import { calls } from "./calls.ts"
 import { definitionsOf } from "./definitions.ts"
 import { lowerThresholds, shrinkBy } from "./thresholds.ts"

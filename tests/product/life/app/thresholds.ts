@@ -1,12 +1,12 @@
 /** Lowers the thresholds of this process, so that a few megabytes and seconds do what takes gigabytes and hours. */
 
-import { defaultStoreConfig } from "../../../../core/src/index.ts"
-import { expiryTiming } from "../../../../database/src/collections/rows/deleteExpired.ts"
-import { regionScale } from "../../../../embedded/src/host/regionSizes.ts"
-import { mergeTiming } from "../../../../embedded/src/host/SmallRegions.ts"
-import { defaults } from "../../../../engine-sqlite/src/contract/options.ts"
-import { shrinkLimits } from "../../../../engine-sqlite/src/space/DataReclaimer.ts"
-import { defaultStorageConfig } from "../../../../storage/src/index.ts"
+import { defaultStoreConfig } from "../../../../packages/core/src/index.ts"
+import { expiryTiming } from "../../../../packages/database/src/collections/rows/deleteExpired.ts"
+import { regionScale } from "../../../../packages/embedded/src/host/regionSizes.ts"
+import { mergeTiming } from "../../../../packages/embedded/src/host/SmallRegions.ts"
+import { defaults } from "../../../../packages/engine-sqlite/src/contract/options.ts"
+import { shrinkLimits } from "../../../../packages/engine-sqlite/src/space/DataReclaimer.ts"
+import { defaultStorageConfig } from "../../../../packages/storage/src/index.ts"
 
 const kib = 1024
 

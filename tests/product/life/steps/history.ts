@@ -1,5 +1,5 @@
 /** An auditor joins, watches the transfers, and later reads the moment at which it joined. Rows expire. */
-import { msOf } from "@reefkv/format"
+import { msOf } from "@reefkv/database"
 import { expectEntries, expectSame, letTimePass, until } from "../checks.ts"
 import { auditorHistoryMs, serverHistoryMs } from "../Fleet.ts"
 import type { Life } from "../live.ts"

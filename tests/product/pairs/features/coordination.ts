@@ -1,5 +1,5 @@
 /** Queues, counters, locks and expiry. No lease and no long TTL can end during a case, however slow the machine is. */
-import { awaitCondition } from "@reefkv/process/testing"
+import { awaitCondition } from "@reefkv/node/testing"
 import { collection, queue, unchecked } from "../../salvage/product.ts"
 import {
   changesOf,

@@ -1,7 +1,7 @@
 /** Imports, exports, backups and restores. */
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/process/testing"
-import type { Database } from "../../../src/index.ts"
+import { awaitCondition } from "@reefkv/node/testing"
+import type { Database } from "../../../../packages/reefkv/src/index.ts"
 import { collection, inCheckout, open } from "../../salvage/product.ts"
 import {
   changesOf,
@@ -20,7 +20,7 @@ import { firstPageRows, usualSize } from "../thresholds.ts"
 import { pairsOf } from "./bytes.ts"
 
 /** The functions behind `ctl import` and `ctl export`. A process for each case would take most of the sweep's time. */
-const transfer = (): Promise<typeof import("../../../../ctl/src/transfer/index.ts")> =>
+const transfer = (): Promise<typeof import("../../../../packages/ctl/src/transfer/index.ts")> =>
   import(inCheckout("ctl/src/transfer/index.ts"))
 
 const rowStoreOf = ({ db, isEmbedded }: Side) => ({ store: db.raw, isEmbedded })

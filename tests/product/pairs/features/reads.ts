@@ -1,5 +1,5 @@
 /** The ways to read rows. Most read the lanes of the other features too. */
-import type { TableReader } from "../../../src/index.ts"
+import type { TableReader } from "../../../../packages/reefkv/src/index.ts"
 import { collection } from "../../salvage/product.ts"
 import { type Features, ownOf, rewrite, sharedOptions, textsOf } from "../Feature.ts"
 import { byKey, type Entry, type Key, type Row, same } from "../Model.ts"

@@ -1,6 +1,6 @@
 /** Changes of definitions. Most change the shared collection's, while the other features keep using the old one. */
 import { z } from "zod"
-import { indexOf, tuplesWith } from "../../../../format/src/index.ts"
+import { indexOf, tuplesWith } from "../../../../packages/database/src/index.ts"
 import { collection, unchecked } from "../../salvage/product.ts"
 import { changesOf, type Features, newEntries, numbers, ownOf, type Side, sharedOptions, textsOf } from "../Feature.ts"
 import { byKey, type Entry, type Row, same } from "../Model.ts"

@@ -9,7 +9,7 @@ const entry = inCheckout("reefkv/src/sql.ts")
 const feature: Feature = {
   run: async (side) => {
     const { db, model, shared } = side
-    const { openSql }: typeof import("../../../src/sql.ts") = await import(entry)
+    const { openSql }: typeof import("../../../../packages/reefkv/src/sql.ts") = await import(entry)
     await using sql = openSql(db, [{ collection: shared, search: ["tag"] }])
     const select = async (): Promise<Array<Entry>> => {
       const { results, timestamp } = await sql.batch([

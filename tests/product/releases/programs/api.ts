@@ -1,7 +1,7 @@
 /** The calls and options that the programs must reach, according to the public names of a checkout. */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { exportNames } from "../../../../../scripts/reference/manualNames.ts"
+import { exportNames } from "../../../../scripts/reference/manualNames.ts"
 
 interface Signature {
   /** The interface of the result. */

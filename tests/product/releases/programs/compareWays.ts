@@ -1,5 +1,5 @@
 /** Runs programs in memory, in a process that shares a directory and on a node, and returns what is wrong. */
-import { makeWorkplace } from "@reefkv/process/testing"
+import { makeWorkplace } from "@reefkv/node/testing"
 import { addCompared, type Comparison, describe, faultsOf, noTotals } from "./compare.ts"
 import { differencesOf } from "./differences.ts"
 import { runSide } from "./runSide.ts"

@@ -2,7 +2,7 @@
  * Runs seeded random programs on the previous release and on today's code, and fails at any difference that accepted.ts
  * does not list.
  *
- *     bun packages/reefkv/test/releases/programs/main.ts [FLAGS] [NAME...]
+ *     bun tests/product/releases/programs/main.ts [FLAGS] [NAME...]
  *
  * NAME is one program, such as `rows/zod/17`, or the start of names, such as `deploys` or `rows/zod`.
  *
@@ -16,9 +16,9 @@
  */
 import { relative, resolve } from "node:path"
 import { parseArgs } from "node:util"
-import { inPart } from "../../../../../scripts/hunt/part.ts"
-import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
-import { root } from "../../../../../scripts/tiers.ts"
+import { inPart } from "../../../../scripts/hunt/part.ts"
+import { parseSeed, seedOr } from "../../../../scripts/testSeed.ts"
+import { root } from "../../../../scripts/tiers.ts"
 import { parseOrExit } from "../../sweepArguments.ts"
 import { checkoutOf, previousRelease } from "../checkout.ts"
 import { accepted } from "./accepted.ts"

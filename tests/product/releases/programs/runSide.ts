@@ -3,8 +3,8 @@
 import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { withoutThreads } from "../../../../../scripts/runTests.ts"
-import { scaled } from "../../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../../packages/node/src/testing/deadlines.ts"
+import { withoutThreads } from "../../../../scripts/runTests.ts"
 import { type Trace, traceMark } from "./Trace.ts"
 
 /** Virtual time finds a program that waits forever. This deadline only ends one that computes forever. */

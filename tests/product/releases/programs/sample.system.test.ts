@@ -1,7 +1,7 @@
 /** A seeded sample of the random programs beside the previous release. main.ts runs them all. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { seedOr } from "../../../../../scripts/testSeed.ts"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 import { changesWith, hasCommit, previousRelease } from "../checkout.ts"
 import { accepted } from "./accepted.ts"
 import { differencesOf } from "./differences.ts"

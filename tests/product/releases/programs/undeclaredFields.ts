@@ -1,5 +1,5 @@
 /** Recognises the differences that come from fields which a program's schema does not declare. */
-import { decodeRow, decodeValue } from "@reefkv/format"
+import { decodeRow, decodeValue } from "@reefkv/database"
 import type { Difference } from "./differences.ts"
 import { show } from "./side/show.ts"
 

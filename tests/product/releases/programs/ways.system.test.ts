@@ -1,8 +1,8 @@
 /** One random program in each way to open a database. `main.ts --ways` runs more. */
 import { expect, test } from "bun:test"
-import { seedOr } from "../../../../../scripts/testSeed.ts"
-import { root } from "../../../../../scripts/tiers.ts"
-import { scaled } from "../../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../../packages/node/src/testing/deadlines.ts"
+import { seedOr } from "../../../../scripts/testSeed.ts"
+import { root } from "../../../../scripts/tiers.ts"
 import { sampledWayCases } from "./cases.ts"
 import { compareWays } from "./compareWays.ts"
 

@@ -4,14 +4,14 @@ import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import { Engine, RaftLog } from "@reefkv/engine"
 import { Cause, Context, Effect, Exit, Layer, Scheduler, Scope } from "effect"
-import type { AdminRequest, RegionStatus, StoreEvent, WriteCommand } from "../../../../core/src/index.ts"
-import type { Cluster, SimStore } from "../../../../sim-world/src/internal/index.ts"
+import type { AdminRequest, RegionStatus, StoreEvent, WriteCommand } from "../../../../packages/core/src/index.ts"
+import type { Cluster, SimStore } from "../../../../packages/sim/src/index.ts"
 import { inCheckout } from "../product.ts"
 import { type EngineName, type Limits, setLimits, storeLayer } from "./engines.ts"
 import { afterFirstCheckMs, type Findings, noFindings, patienceMs, type Subject } from "./Subject.ts"
 import { threadsAsleep } from "./time.ts"
 
-const sim: typeof import("../../../../sim-world/src/internal/index.ts") = await import(
+const sim: typeof import("../../../../packages/sim/src/index.ts") = await import(
   inCheckout("sim-world/src/internal/index.ts")
 )
 

@@ -1,6 +1,6 @@
 /** The accidents: the calls at which each can happen, and the verdict on what follows. */
 import { cpSync, existsSync } from "node:fs"
-import { directoryBytes } from "@reefkv/process/testing"
+import { directoryBytes } from "@reefkv/node/testing"
 import type { Call } from "./disk.ts"
 import type { EngineName } from "./engines.ts"
 import type { PageKind } from "./pages.ts"

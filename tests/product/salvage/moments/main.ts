@@ -1,5 +1,5 @@
 /**
- * `bun packages/reefkv/test/salvage/moments/main.ts [FLAGS] [NAME...]` lets an accident happen at each I/O call of each
+ * `bun tests/product/salvage/moments/main.ts [FLAGS] [NAME...]` lets an accident happen at each I/O call of each
  * background task, and exits with 1 if an outcome is wrong. It needs Linux and a C compiler.
  *
  * A case is named TASK/ENGINE/ACCIDENT/NUMBER, such as `shrink/sqlite/lost-write/7`. A shorter NAME selects all cases that
@@ -13,7 +13,7 @@
 import { execFileSync } from "node:child_process"
 import { realpathSync } from "node:fs"
 import { join } from "node:path"
-import { withoutThreads } from "../../../../../scripts/runTests.ts"
+import { withoutThreads } from "../../../../scripts/runTests.ts"
 import { scratch } from "../support.ts"
 
 using files = scratch()

@@ -1,8 +1,8 @@
 /** One case of each engine and accident for the tasks that rewrite files most. main.ts explains the sweep. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { seedOr } from "../../../../../scripts/testSeed.ts"
-import { scaled } from "../../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../../packages/node/src/testing/deadlines.ts"
+import { seedOr } from "../../../../scripts/testSeed.ts"
 
 const canRun = process.platform === "linux" && (Bun.which("cc") !== null || process.env["CI"] !== undefined)
 if (!canRun) console.log("skipped: the sweep of background tasks needs Linux and a C compiler")

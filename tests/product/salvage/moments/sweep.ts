@@ -1,8 +1,8 @@
 /** Selects the cases, runs them, and prints the results. main.ts starts it with the library of disk.c, and lists its flags. */
 import { join } from "node:path"
 import { parseArgs } from "node:util"
-import { inPart } from "../../../../../scripts/hunt/part.ts"
-import { parseSeed, seedOr } from "../../../../../scripts/testSeed.ts"
+import { inPart } from "../../../../scripts/hunt/part.ts"
+import { parseSeed, seedOr } from "../../../../scripts/testSeed.ts"
 import { parseOrExit, refuse } from "../../sweepArguments.ts"
 import { someOf } from "../damages.ts"
 import { type Case, casesOf, tryCase } from "./cases.ts"
@@ -59,7 +59,7 @@ for (const event of ["uncaughtException", "unhandledRejection"])
   process.on(event, (error) => crashes.push(`the process would end: ${error?.stack ?? error}`))
 
 const { TEST_CHECKOUT } = process.env
-const command = `${TEST_CHECKOUT ? `TEST_CHECKOUT=${TEST_CHECKOUT} ` : ""}bun packages/reefkv/test/salvage/moments/main.ts`
+const command = `${TEST_CHECKOUT ? `TEST_CHECKOUT=${TEST_CHECKOUT} ` : ""}bun tests/product/salvage/moments/main.ts`
 
 const outcomeOf = async (one: Case): Promise<string> => {
   const { at, file, page, size, type } = one.moment

@@ -2,8 +2,8 @@
  * A workload in the form of a user's program: asynchronous code that calls `reefkv`, and runs in the same way as under
  * `simulate`.
  */
-import type { Rng } from "@reefkv/sim-world/internal"
-import type { SimulateOptions } from "reefkv/internal"
+import type { Rng } from "@reefkv/sim"
+import type { SimulateOptions } from "../../../../packages/reefkv/src/simulation/SimulateOptions.ts"
 
 export interface Application {
   /** The name that `--workload` selects. */

@@ -7,7 +7,7 @@
  *
  * In both queues, no job may start once `pause` has returned and the status has shown no running job.
  */
-import { join, packKey, rowsOf } from "@reefkv/format"
+import { join, packKey, rowsOf } from "@reefkv/database"
 import { type Consumer, type Database, type Job, queue, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { between, chance, type Happened, nowOf, oneOf, outcomeOf, sleep, untilDone } from "./calls.ts"

@@ -2,7 +2,8 @@
  * Lets a workload pause a process at a chosen moment, to outlast a lease that the random faults of `simulate` do not
  * target.
  */
-import { Driver, Incarnation } from "reefkv/internal"
+import { Driver } from "../../../../packages/reefkv/src/simulation/Driver.ts"
+import { Incarnation } from "../../../../packages/reefkv/src/simulation/Incarnation.ts"
 
 /** Pauses the calling process for `ms`, starting when its current step has ended. */
 export const pauseThisProcess = (ms: number): void => {

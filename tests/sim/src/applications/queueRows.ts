@@ -1,4 +1,4 @@
-import type { Message } from "@reefkv/format/internal"
+import type { Message } from "@reefkv/database"
 import { collection, unchecked } from "reefkv"
 
 /** The stored rows of a queue, for checks that its public calls cannot make. messages.ts of @reefkv/format lists them. */

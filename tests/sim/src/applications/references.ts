@@ -3,7 +3,7 @@
  * refer to them. One process uses definitions without the references and their indexes. The checker reads only rows, so
  * it shares no code with the checks that a write performs.
  */
-import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/format"
+import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/database"
 import { CollectionError, collection, type Database, unchecked } from "reefkv"
 import type { Application, ApplicationRun } from "./Application.ts"
 import { below, between, chance, oneOf, outcomeOf, sleep, untilDone } from "./calls.ts"

@@ -1,6 +1,8 @@
 /** Runs one seed of an application, and converts the result to the format of the other workloads. */
-import { type Cluster, Rng } from "@reefkv/sim-world/internal"
-import { planOf, runSeed, splitAt } from "reefkv/internal"
+import { type Cluster, Rng } from "@reefkv/sim"
+import { splitAt } from "../../../../packages/reefkv/src/simulation/clusterFaults.ts"
+import { planOf } from "../../../../packages/reefkv/src/simulation/Plan.ts"
+import { runSeed } from "../../../../packages/reefkv/src/simulation/runSeed.ts"
 import { TransactionRecords } from "../checkers/TransactionRecords.ts"
 import type { RunResult } from "../runSeed.ts"
 import { drawStoreKinds } from "../workloads/options.ts"

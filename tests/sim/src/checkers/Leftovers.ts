@@ -4,7 +4,7 @@
  * views. A leak would otherwise go unnoticed until a restart, a new peer of the region, a full disk or a full queue.
  */
 import { allFamilies, EngineError } from "@reefkv/engine"
-import type { RunningStore, SimStore } from "@reefkv/sim-world/internal"
+import type { RunningStore, SimStore } from "@reefkv/sim"
 import { decode, epochOf, formatRegion, raft_serverpb, sameEpoch } from "@reefkv/wire"
 import type { PendingCounts } from "./PendingCounts.ts"
 

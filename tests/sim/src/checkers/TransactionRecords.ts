@@ -8,7 +8,7 @@
  *
  * The checks begin with the first step of a transaction, because raw workloads use the same column families.
  */
-import type { Checker, Cluster } from "@reefkv/sim-world/internal"
+import type { Checker, Cluster } from "@reefkv/sim"
 import type { TransactionStep } from "@reefkv/storage"
 import { decodeStoredLock, decodeWrite } from "@reefkv/storage/testing"
 import { encodeMemcomparable, mapKey, printable, timestampOf } from "@reefkv/wire"

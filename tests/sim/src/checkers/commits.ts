@@ -1,6 +1,6 @@
 /** Reconstructs all committed changes, in commit order, from the MVCC versions in the stores' data. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { decodeWrite } from "@reefkv/storage/testing"
 import { appendTimestamp, compareBytes, decodeMemcomparable, keyOfVersioned, timestampOf } from "@reefkv/wire"
 

@@ -2,9 +2,9 @@
  * A region that gets no more writes must not stay above its size limit, if it can be split. The size is counted from the
  * leader's rows, because a wrong or forgotten estimate is what this check looks for.
  */
-import { userKeyOf } from "@reefkv/core/internal"
+import { userKeyOf } from "@reefkv/core"
 import { allFamilies } from "@reefkv/engine"
-import type { Cluster, RunningStore } from "@reefkv/sim-world/internal"
+import type { Cluster, RunningStore } from "@reefkv/sim"
 import { compareBytes, equalBytes, formatRegion, type metapb } from "@reefkv/wire"
 import { unlessUnreadable } from "./Leftovers.ts"
 

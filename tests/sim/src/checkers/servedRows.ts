@@ -3,7 +3,7 @@
  * rows that are never deleted. Whenever a store lacks a marker, a local read of that marker must not be answered.
  */
 import type { ReadRequest } from "@reefkv/core"
-import type { RunningStore, SimStore } from "@reefkv/sim-world/internal"
+import type { RunningStore, SimStore } from "@reefkv/sim"
 import { epochOf, formatRegion } from "@reefkv/wire"
 import type { Run } from "../Run.ts"
 

@@ -4,7 +4,7 @@
  * check does not rely on the scheduler's own checkers or on its record of the regions.
  */
 import { type Problem, type SchedulerServiceShape, votersAmong } from "@reefkv/scheduler"
-import type { Cluster } from "@reefkv/sim-world/internal"
+import type { Cluster } from "@reefkv/sim"
 import { isInJointState, isVoter, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { RunOptions } from "../workloads/options.ts"

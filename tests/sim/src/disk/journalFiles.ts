@@ -1,7 +1,7 @@
 /** The journals of a store's directory, and the damage that a power loss can do to them. */
 import { closeSync, existsSync, openSync, readFileSync, statSync, truncateSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { Rng } from "@reefkv/sim"
 
 export const journalOf = (directory: string): string => join(directory, "data.journal0")
 export const logJournalOf = (directory: string): string => join(directory, "raft.journal0")

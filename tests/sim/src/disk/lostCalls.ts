@@ -1,4 +1,4 @@
-import type { DiskCall } from "@reefkv/sim-world/internal"
+import type { DiskCall } from "@reefkv/sim"
 
 /** Returns the writes and the log compactions that a later crash in the run undoes. */
 export const lostCalls = (calls: ReadonlyArray<DiskCall>): ReadonlySet<DiskCall> => {

@@ -26,8 +26,7 @@ import type { EngineService, RaftLogService } from "@reefkv/engine"
 import { dumpLog, dumpView, makeMirrorEngine, makeMirrorRaftLog } from "@reefkv/engine/testing"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import type { Binding } from "@reefkv/engine-rocksdb"
-import { makeSqliteStore } from "@reefkv/engine-sqlite"
-import { removeJournalMark } from "@reefkv/engine-sqlite/internal"
+import { makeSqliteStore, removeJournalMark } from "@reefkv/engine-sqlite"
 import {
   batchOf,
   type Content,
@@ -37,8 +36,8 @@ import {
   describeFlip,
   drawFlip,
   Rng
-} from "@reefkv/sim-world/internal"
-import { messageOf } from "@reefkv/wire/internal"
+} from "@reefkv/sim"
+import { messageOf } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
 import { journalOf, lengthOf, logDatabaseBytes, logJournalOf, loseTail } from "./journalFiles.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"

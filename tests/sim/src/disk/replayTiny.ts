@@ -3,21 +3,21 @@
  * journals and shrinks its files all the time. The content must equal that of the memory engine.
  *
  * With flushes, the length of a journal does not show where a write ends. So the replay leaves out the calls that a
- * crash loses, and repeats the crash as a kill. The power losses with tiny limits are in chaos/src/power.
+ * crash loses, and repeats the crash as a kill. The power losses with tiny limits are in tests/chaos/src/power.
  */
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import type { EngineError, EngineService, RaftLogService, Reclaim } from "@reefkv/engine"
-import type { Random } from "@reefkv/engine/internal/testing"
+import type { Random } from "@reefkv/engine/testing"
 import { copyRunningStore, dumpLog, dumpView, makeMirrorEngine, makeMirrorRaftLog } from "@reefkv/engine/testing"
 import { makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { type Binding, openRocksdbEngine } from "@reefkv/engine-rocksdb"
-import { lowerRocksdbLimits, tinyRocksdbOptions } from "@reefkv/engine-rocksdb/internal/testing"
+import { lowerRocksdbLimits, tinyRocksdbOptions } from "@reefkv/engine-rocksdb/testing"
 import { makeSqliteStore } from "@reefkv/engine-sqlite"
-import { lowerSqliteLimits, tinySqliteOptions } from "@reefkv/engine-sqlite/internal/testing"
-import { batchOf, type DiskCall, Rng } from "@reefkv/sim-world/internal"
-import { messageOf } from "@reefkv/wire/internal"
+import { batchOf, type DiskCall, Rng } from "@reefkv/sim"
+import { messageOf } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { lowerSqliteLimits, tinySqliteOptions } from "../../../../packages/engine-sqlite/src/testing.ts"
 import { lostCalls } from "./lostCalls.ts"
 import type { ReplayOptions } from "./ReplayOptions.ts"
 

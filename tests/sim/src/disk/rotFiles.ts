@@ -10,7 +10,7 @@ import { join } from "node:path"
 import { type ColumnFamily, columnFamilies, EngineError } from "@reefkv/engine"
 import { hex } from "@reefkv/engine/testing"
 import type { MemoryDisk } from "@reefkv/engine-memory"
-import { allEntries, type Content, type DiskFlip, flipMemory, type Open, placeOf } from "@reefkv/sim-world/internal"
+import { allEntries, type Content, type DiskFlip, flipMemory, type Open, placeOf } from "@reefkv/sim"
 import { compareBytes } from "@reefkv/wire"
 
 /**

@@ -1,7 +1,7 @@
 /** Runs a seed, and then replays its disk calls on SQLite, on RocksDB and on the memory engine. */
 import { loadBinding } from "@reefkv/engine-rocksdb"
-import type { DiskCall } from "@reefkv/sim-world/internal"
-import { messageOf } from "@reefkv/wire/internal"
+import type { DiskCall } from "@reefkv/sim"
+import { messageOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type RunHooks, type RunResult, runSeed } from "../runSeed.ts"
 import type { Workload } from "../Workload.ts"

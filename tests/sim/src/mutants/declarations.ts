@@ -14,7 +14,7 @@ export interface Declaration {
   readonly end: number
 }
 
-const packages = join(import.meta.dir, "../../..")
+const packages = join(import.meta.dir, "../../../../packages")
 const sources = new Map<string, string>()
 let listed: ReadonlyArray<string> | undefined
 const parsed = new Map<string, ReadonlyArray<Declaration>>()

@@ -1,4 +1,4 @@
-/** Bugs that only a late request shows. CI finds these and rarer ones with `reefkv/test/commitSweep/planted`. */
+/** Bugs that only a late request shows. CI finds these and rarer ones with `tests/product/commitSweep/planted`. */
 import type { MutantsByName } from "./Mutant.ts"
 
 const anyLockIsExpected = {

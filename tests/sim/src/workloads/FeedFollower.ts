@@ -1,6 +1,5 @@
 /** A client that keeps two copies of all keys: one from a watch, and one from a commit feed, as SQL and backups do. */
-import type { CommitFeed } from "@reefkv/client/internal"
-import type { ClientOptions, KvError, TxnClientService } from "@reefkv/network-client/internal"
+import type { ClientOptions, CommitFeed, KvError, TxnClientService } from "@reefkv/client"
 import { printable } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"

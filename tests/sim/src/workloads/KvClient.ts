@@ -5,9 +5,9 @@
  *
  * The client's fibers run on the host `clients`.
  */
-import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/network-client/internal"
-import type { Cluster, LateRequests, Operation, Rng } from "@reefkv/sim-world/internal"
-import { makeSimClient, type SimClient } from "@reefkv/sim-world/internal"
+import type { CachedRegion, KvError, RegionReply, UnaryMethod } from "@reefkv/client"
+import type { Cluster, LateRequests, Operation, Rng } from "@reefkv/sim"
+import { makeSimClient, type SimClient } from "@reefkv/sim"
 import { type kvrpcpb, type metapb, services } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { RunOptions } from "./options.ts"

@@ -3,9 +3,8 @@
  * garbage collection. Some clients are killed in the middle of a commit. At the end, checkers/isolation.ts checks what
  * the clients have read.
  */
-import type { TransactionOptions } from "@reefkv/client"
-import type { KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { KvError, Transaction, TransactionOptions, TxnClientService } from "@reefkv/client"
+import type { Rng } from "@reefkv/sim"
 import { Effect, Result } from "effect"
 import { findAnomaly, type TransactionRecord } from "../checkers/isolation.ts"
 import { whyLocked } from "../checkers/TransactionRecords.ts"

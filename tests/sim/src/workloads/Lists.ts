@@ -4,9 +4,8 @@
  *
  * After a key has received `valuesMax` values, a new key takes its place, so that lists stay short.
  */
-import type { Isolation, TxnScanOptions } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { Isolation, KvError, Transaction, TxnScanOptions } from "@reefkv/client"
+import type { Rng } from "@reefkv/sim"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import type { Step, TransactionRecord } from "../checkers/isolation.ts"

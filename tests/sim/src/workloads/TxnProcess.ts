@@ -2,9 +2,9 @@
  * A simulated process that runs the transactional client of packages/client on its own host. The process can be killed
  * at any moment. Its pending calls then never return, and its locks stay behind.
  */
-import type { ClientOptions, KvError, TxnClientService } from "@reefkv/network-client/internal"
-import type { Cluster } from "@reefkv/sim-world/internal"
-import { Host, makeSimTxnClient } from "@reefkv/sim-world/internal"
+import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client"
+import type { Cluster } from "@reefkv/sim"
+import { Host, makeSimTxnClient } from "@reefkv/sim"
 import { Effect, Exit, type Result } from "effect"
 
 export class TxnProcess {

@@ -1,7 +1,7 @@
 /** Random admin requests during the load: operators of the scheduler, and requests to leaders as a control tool sends them. */
 import type { AdminRequest } from "@reefkv/core"
 import type { OperatorRequest } from "@reefkv/scheduler"
-import type { Cluster, Rng } from "@reefkv/sim-world/internal"
+import type { Cluster, Rng } from "@reefkv/sim"
 import { composeTimestamp, epochOf, equalBytes, type metapb, whyNotMergeable, whyRangesCannotMerge } from "@reefkv/wire"
 import { Effect } from "effect"
 import { keyName } from "./KvClient.ts"

@@ -2,8 +2,8 @@
  * Transactions append unique values to lists and read lists, while the cluster has faults and some clients are killed in the
  * middle of a commit. At the end, checkers/isolation.ts infers from all reads whether the transactions had snapshot isolation.
  */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { KvError, Transaction } from "@reefkv/client"
+import { Rng } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

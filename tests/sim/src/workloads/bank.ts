@@ -6,8 +6,8 @@
  * The workload uses the client of packages/client. The client's timeout is shorter than many faults, so some
  * transactions are abandoned halfway, and other transactions have to resolve their locks.
  */
-import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import { Host, makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
+import type { KvError, Snapshot, Transaction, TxnClientService } from "@reefkv/client"
+import { Host, makeSimTxnClient, Rng } from "@reefkv/sim"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"

@@ -3,8 +3,8 @@
  * and there are load and faults. While the obstacle lasts, the cluster's status must report the change as stalled.
  * Afterwards the change must finish and disappear from the status.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { untilFinishedOrNamed } from "../checkers/wantedChanges.ts"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

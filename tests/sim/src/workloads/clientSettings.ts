@@ -1,5 +1,5 @@
 /** The settings of a workload's clients, which the options of a run can replace by the client's defaults. */
-import type { ClientOptions } from "@reefkv/network-client/internal"
+import type { ClientOptions } from "@reefkv/client"
 import type { RunOptions } from "./options.ts"
 
 type Timeouts = Pick<ClientOptions, "attemptTimeoutMs" | "timeoutMs">

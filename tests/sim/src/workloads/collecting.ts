@@ -3,7 +3,7 @@
  * deleted within a run.
  */
 import type { SchedulerConfig } from "@reefkv/scheduler"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import type { RunOptions } from "./options.ts"
 
 /**

@@ -3,8 +3,8 @@
  * keys of both kinds, move and merge. Each key is used by a single client, which tracks the possible raw value and the
  * possible transactional value. The run fails if a write or delete of one kind is visible to the other kind.
  */
-import type { KvError, RawClientService, TxnClientService } from "@reefkv/network-client/internal"
-import { makeSimClient, makeSimTxnClient, Rng } from "@reefkv/sim-world/internal"
+import type { KvError, RawClientService, TxnClientService } from "@reefkv/client"
+import { makeSimClient, makeSimTxnClient, Rng } from "@reefkv/sim"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Fiber, Result, Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"

@@ -2,9 +2,9 @@
  * Tests watches on an embedded store. This workload is separate from `watch`, which also runs in browsers, because the
  * embedded store needs Node's modules.
  */
-import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded/internal"
+import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
-import { Host } from "@reefkv/sim-world/internal"
+import { Host } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Workload } from "../Workload.ts"
 import { calmOptions } from "./scenarios/calm.ts"

@@ -2,7 +2,7 @@
  * The random faults. `begin` starts a fault and returns the function that ends it. To add a fault, add an entry to
  * `faults`. The seed then decides which runs use it.
  */
-import type { Cluster, Host, Rng, SchedulerProcess, SimStore } from "@reefkv/sim-world/internal"
+import type { Cluster, Host, Rng, SchedulerProcess, SimStore } from "@reefkv/sim"
 
 export type End = () => void
 export interface Fault {

@@ -3,7 +3,7 @@
  * regions split, merge and compact their logs. No feed may fail with a report of lost history, and no feed may miss a
  * change.
  */
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import type { Workload } from "../Workload.ts"
 import { FeedFollower } from "./FeedFollower.ts"
 import type { RunOptions } from "./options.ts"

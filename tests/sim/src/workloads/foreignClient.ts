@@ -2,8 +2,8 @@
  * Helpers that imitate TiKV clients in other languages. Requests are routed by ReefKV's client, but the workload builds
  * each request itself.
  */
-import type { KvError, RegionReply, Routing, UnaryMethod } from "@reefkv/network-client/internal"
-import { makeSimTxnRouting } from "@reefkv/sim-world/internal"
+import type { KvError, RegionReply, Routing, UnaryMethod } from "@reefkv/client"
+import { makeSimTxnRouting } from "@reefkv/sim"
 import type { CommandRequest } from "@reefkv/storage"
 import { Effect, Exit, type Scope } from "effect"
 import type { Run } from "../Run.ts"

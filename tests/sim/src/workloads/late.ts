@@ -3,7 +3,7 @@
  * workload `NAME`. They are separate workloads, so that the seeds of `NAME` keep their runs.
  */
 import { defaultSchedulerConfig } from "@reefkv/scheduler"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import type { Workload } from "../Workload.ts"
 import { longestLeaseMs, type RunOptions } from "./options.ts"
 

@@ -3,8 +3,8 @@
  * join again, and must be rejected. At the end all regions must have all their replicas on the remaining stores.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

@@ -3,8 +3,7 @@
  * index entry, which holds the last character of the list's key. The first read of a snapshot or transaction gets its
  * timestamp from the store.
  */
-import type { LookedUp, Lookup } from "@reefkv/client/internal"
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, LookedUp, Lookup, Transaction } from "@reefkv/client"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

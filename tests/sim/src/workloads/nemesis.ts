@@ -2,7 +2,7 @@
  * The fault injector. It starts random faults and ends each fault after its duration. All remaining faults end when the
  * final checks begin.
  */
-import type { Cluster, LateRequests, Rng } from "@reefkv/sim-world/internal"
+import type { Cluster, LateRequests, Rng } from "@reefkv/sim"
 import { type End, type Fault, faults } from "./faults.ts"
 import { groupFaults } from "./group/faults.ts"
 import type { GroupTrouble, RunOptions } from "./options.ts"

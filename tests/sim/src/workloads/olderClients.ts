@@ -8,7 +8,7 @@
  * Two writers append to the same lists with the requests of the Rust client, while another reader keeps reading at
  * explicit timestamps.
  */
-import type { KvError, Routing } from "@reefkv/network-client/internal"
+import type { KvError, Routing } from "@reefkv/client"
 import { type kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Run } from "../Run.ts"

@@ -3,8 +3,8 @@
  * the faults, because some bugs appear only without certain faults (swarm testing: Groce et al., 2012).
  */
 import { defaultStoreConfig, leaseBoundMs } from "@reefkv/core"
-import type { ClusterOptions, GroupOptions, StoreKind } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { ClusterOptions, GroupOptions, StoreKind } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { type FaultName, faultNames } from "./faults.ts"
 import { type GroupFaultName, groupFaultNames } from "./group/faults.ts"
 

@@ -8,8 +8,8 @@
  * only the other half deletes ranges.
  */
 
-import type { Operation } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { Operation } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { compareBytes, type kvrpcpb, type metapb, regionContains, services } from "@reefkv/wire"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

@@ -9,7 +9,7 @@
  */
 import { EngineError, type RaftLogService } from "@reefkv/engine"
 import type { OperatorRequest, SchedulerEvent } from "@reefkv/scheduler"
-import type { Checker, Cluster, SimStore } from "@reefkv/sim-world/internal"
+import type { Checker, Cluster, SimStore } from "@reefkv/sim"
 import { isInJointState, isVoter, type metapb, type StoreId } from "@reefkv/wire"
 
 /** Smallest number of voters that tolerates one damaged voter. */

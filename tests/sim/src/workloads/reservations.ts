@@ -6,8 +6,8 @@
  *    history must still be strictly serializable.
  * 2. In the calm cluster, a slow transaction must commit in a few runs, and no writer beside it may fail.
  */
-import type { KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { KvError, Transaction, TxnClientService } from "@reefkv/client"
+import type { Rng } from "@reefkv/sim"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

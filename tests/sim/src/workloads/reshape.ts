@@ -4,7 +4,7 @@
  * happened, and fails if they do not happen even after the faults have ended.
  */
 
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { metapb, type RegionId } from "@reefkv/wire"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"

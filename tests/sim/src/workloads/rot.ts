@@ -12,8 +12,8 @@
  */
 import { markGroupId } from "@reefkv/core/testing"
 import { type ColumnFamily, columnFamilies, EngineError } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { epochOf, equalBytes, isInJointState, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Run } from "../Run.ts"

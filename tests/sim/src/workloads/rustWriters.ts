@@ -6,8 +6,8 @@
  * Reads at an explicit timestamp can make a store fall back to two phases for other clients. A reader sends such reads
  * constantly, to check that the store never falls back for this client.
  */
-import type { KvError, Routing, TxnClientService } from "@reefkv/network-client/internal"
-import { makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
+import type { KvError, Routing, TxnClientService } from "@reefkv/client"
+import { makeSimTxnClient, type Rng } from "@reefkv/sim"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect, Result, type Scope } from "effect"
 import type { TransactionRecord } from "../checkers/isolation.ts"

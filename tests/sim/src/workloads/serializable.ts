@@ -10,9 +10,8 @@
  * lock, so they cannot cause a cycle by themselves. A serializable transaction must detect their writes although they
  * take no part in its checks.
  */
-import type { Isolation } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { Isolation, KvError, Transaction } from "@reefkv/client"
+import { Rng } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Workload } from "../Workload.ts"
 import { drawCollecting } from "./collecting.ts"

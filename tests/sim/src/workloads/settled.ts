@@ -7,7 +7,7 @@
  * - no store has a peer that its region does not list.
  */
 import { votersAmong } from "@reefkv/scheduler"
-import type { Cluster } from "@reefkv/sim-world/internal"
+import type { Cluster } from "@reefkv/sim"
 import { equalBytes, formatRegion, isInJointState, isVoter } from "@reefkv/wire"
 
 /** The reason why the cluster has not settled yet; undefined if it has. */

@@ -9,8 +9,8 @@
  * the engines.
  */
 
-import type { Cluster } from "@reefkv/sim-world/internal"
-import { Rng, ttlCheckPollIntervalMs } from "@reefkv/sim-world/internal"
+import type { Cluster } from "@reefkv/sim"
+import { Rng, ttlCheckPollIntervalMs } from "@reefkv/sim"
 import { decodeRawValue, type kvrpcpb, type metapb, regionContains, services } from "@reefkv/wire"
 import { ExpiringKey, type Reading } from "../checkers/ExpiringKey.ts"
 import type { Run } from "../Run.ts"

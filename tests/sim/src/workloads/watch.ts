@@ -5,9 +5,8 @@
  * revision of the last change it received.
  */
 
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import type { Change } from "@reefkv/network-client/internal/types"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { Change, KvError, Transaction } from "@reefkv/client"
+import { Rng } from "@reefkv/sim"
 import { compareBytes, EMPTY, printable, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import { type Commit, commitsOf } from "../checkers/commits.ts"

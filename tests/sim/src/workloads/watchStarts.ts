@@ -2,8 +2,8 @@
  * Watchers that read and write directly after the start of a watch, without waiting for its timestamp. The watch must report
  * that write, and every increment of a counter that the read has not seen.
  */
-import type { ClientOptions, KvError, TxnClientService } from "@reefkv/network-client/internal"
-import type { Host, Rng } from "@reefkv/sim-world/internal"
+import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client"
+import type { Host, Rng } from "@reefkv/sim"
 import { Effect, Fiber, Scheduler, type Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import { TxnProcess } from "./TxnProcess.ts"

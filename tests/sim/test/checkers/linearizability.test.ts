@@ -1,7 +1,7 @@
 /** The checker is right about known histories, and agrees with a search through all orders. */
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { checkHistory, type HistoryEntry, type Operation } from "../../src/index.ts"
+import { checkHistory, type HistoryEntry, type Operation } from "../../../../packages/sim/src/index.ts"
 
 const entry = (called: number, returned: number, operation: Operation): HistoryEntry => ({
   client: "c",

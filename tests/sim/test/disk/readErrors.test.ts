@@ -1,7 +1,7 @@
 /** The failing reads of the simulated disk follow the contract of an engine with digests. */
 import { expect, test } from "bun:test"
 import { EngineError, WriteBatch } from "@reefkv/engine"
-import { Host, SimDisk, Trace, World } from "@reefkv/sim-world/internal"
+import { Host, SimDisk, Trace, World } from "@reefkv/sim"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 

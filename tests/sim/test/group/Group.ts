@@ -2,16 +2,17 @@
 import { Router, SchedulerClient, TransportError } from "@reefkv/core"
 import { Engine, RaftLog } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine, makeMemoryRaftLog } from "@reefkv/engine-memory"
-import { type SchedulerServiceShape, schedulerError } from "@reefkv/scheduler"
-import { layerNotices } from "@reefkv/scheduler/internal"
 import {
   type GroupLinks,
   type GroupMember,
   type GroupMemberOptions,
+  layerNotices,
   makeGroupMember,
-  type Seat
-} from "@reefkv/scheduler-group"
-import { Host, type LostWrites, type ReadErrors, Trace, World } from "@reefkv/sim-world/internal"
+  type SchedulerServiceShape,
+  type Seat,
+  schedulerError
+} from "@reefkv/scheduler"
+import { Host, type LostWrites, type ReadErrors, Trace, World } from "@reefkv/sim"
 import { decode, encode, eraftpb, raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Logger, Stream } from "effect"
 

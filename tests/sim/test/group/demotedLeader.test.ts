@@ -1,10 +1,10 @@
 /** A member that a joint change demotes can still win an election, and cannot complete that change itself. */
 import { expect, test } from "bun:test"
 import { eraftpb, metapb, raft_cmdpb } from "@reefkv/wire"
+import { preferIntervalMs } from "../../../../packages/scheduler/src/group/preferLeader.ts"
+import { peerOf, regionId } from "../../../../packages/scheduler/src/group/records.ts"
+import { headerIn } from "../../../../packages/scheduler/src/group/replica.ts"
 import { seedOr } from "../../../../scripts/testSeed.ts"
-import { preferIntervalMs } from "../../../scheduler-group/src/preferLeader.ts"
-import { peerOf, regionId } from "../../../scheduler-group/src/records.ts"
-import { headerIn } from "../../../scheduler-group/src/replica.ts"
 import { Group } from "./Group.ts"
 import { get, put } from "./requests.ts"
 

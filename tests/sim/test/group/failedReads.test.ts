@@ -1,6 +1,6 @@
 /** The disk of a member fails a read of the scheduler's records. */
 import { expect, test } from "bun:test"
-import { ReadErrors } from "@reefkv/sim-world/internal"
+import { ReadErrors } from "@reefkv/sim"
 import { Group } from "./Group.ts"
 import { bootstrap, bytes } from "./requests.ts"
 

@@ -1,6 +1,6 @@
 /** The disk of a member has lost a write to the scheduler's records. */
 import { expect, test } from "bun:test"
-import { LostWrites, ReadErrors } from "@reefkv/sim-world/internal"
+import { LostWrites, ReadErrors } from "@reefkv/sim"
 import { Group } from "./Group.ts"
 import { bootstrap, bytes } from "./requests.ts"
 

@@ -1,6 +1,6 @@
 /** One seed of each disturbance. The hunt runs new ones. */
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { disturbedWorkloads } from "../../src/workloads/disturbed/index.ts"
 
 /** Besides the seed, the counts that show that the run has disturbed something and applied its checks. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
 
 test("durable containers lose nothing that they have acknowledged or shown", () => {

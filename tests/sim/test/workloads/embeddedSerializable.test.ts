@@ -1,10 +1,10 @@
 /** The transactions of the workload `serializable` on an embedded store, which answers reads within the call. */
 
 import { expect, test } from "bun:test"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { Effect, Result } from "effect"
 import { seedRange } from "../../../../scripts/testSeed.ts"
-import { virtualStore } from "../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../product/virtualStore.ts"
 import { findAnomaly } from "../../src/checkers/isolation.ts"
 import { Lists } from "../../src/workloads/Lists.ts"
 import { serializableOperations } from "../../src/workloads/serializable.ts"

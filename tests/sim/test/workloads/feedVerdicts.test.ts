@@ -1,11 +1,11 @@
 /** What feeds are told after restarts, and after a return to an older copy: docs/internals/feed-history.md. */
 
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { needsKnownHistory } from "@reefkv/network-client/internal"
-import { Trace, World } from "@reefkv/sim-world/internal"
+import { needsKnownHistory } from "@reefkv/client"
+import { Trace, World } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
-import { segmentsMax } from "../../../core/src/raftstore/disk/lineage.ts"
-import { InitialScans } from "../../../storage/src/feed/InitialScans.ts"
+import { segmentsMax } from "../../../../packages/core/src/raftstore/disk/lineage.ts"
+import { InitialScans } from "../../../../packages/storage/src/feed/InitialScans.ts"
 import { Run } from "../../src/Run.ts"
 import { FeedFollower } from "../../src/workloads/FeedFollower.ts"
 import { calmOptions } from "../../src/workloads/scenarios/calm.ts"

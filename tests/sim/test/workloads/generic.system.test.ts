@@ -1,7 +1,10 @@
 /** The 34 generic runs, and tests that their checks find violations. */
 import { expect, setDefaultTimeout, test } from "bun:test"
-import { type Run, type RunOptions, runSeed, type Workload } from "../../src/index.ts"
+import type { Run } from "../../src/Run.ts"
+import { runSeed } from "../../src/runSeed.ts"
+import type { Workload } from "../../src/Workload.ts"
 import { genericRuns, genericWorkloads } from "../../src/workloads/generic/index.ts"
+import type { RunOptions } from "../../src/workloads/options.ts"
 
 // The runs use virtual time. This timeout is for a busy machine.
 setDefaultTimeout(120_000)

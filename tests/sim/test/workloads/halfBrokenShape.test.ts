@@ -1,7 +1,7 @@
 /** Changes of the cluster's shape while one machine is half broken. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { machineFaults } from "../../src/workloads/health/faults.ts"
 import { Load } from "../../src/workloads/health/Load.ts"
 import { drawHealthOptions, drawLayout } from "../../src/workloads/health/layout.ts"

@@ -1,6 +1,6 @@
 /** Fixed seeds of the workload that checks the status. Together they must apply each of its rules. */
 import { expect, setDefaultTimeout, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { health } from "../../src/workloads/health/index.ts"
 
 setDefaultTimeout(120_000)

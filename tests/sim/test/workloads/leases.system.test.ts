@@ -1,6 +1,6 @@
 /** The checkers of leases only observe. fixedSeeds.ts has the seeds of the workloads themselves. */
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
 
 test.each(["leases/regions", "leases/schedulers"])(

@@ -1,6 +1,6 @@
 /** The loop of a store that waits for a snapshot does not run without a pause. */
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { calmOptions } from "../../src/workloads/scenarios/calm.ts"
 
 const none = new Uint8Array(0)

@@ -1,6 +1,6 @@
 /** Simulated clusters that split, merge and change their members, also under crashes, partitions and damage. */
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
 import { quickScenarios } from "./quickScenarios.ts"
 

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test"
 import { inPart } from "../../../../scripts/hunt/part.ts"
 import { newSeed } from "../../../../scripts/testSeed.ts"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
 import { quickScenarios } from "./quickScenarios.ts"
 

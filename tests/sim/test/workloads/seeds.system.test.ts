@@ -1,6 +1,6 @@
 /** Fixed seeds of the workloads without a plot. Scenarios and generic runs have their own tests. */
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
 import { fixedSeeds } from "./fixedSeeds.ts"
 

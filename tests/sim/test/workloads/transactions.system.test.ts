@@ -1,7 +1,7 @@
 /** Fixed seeds of the workloads with transactions, which are not in the history of operations and not counted there. */
 
 import { expect, test } from "bun:test"
-import { runSeed } from "../../src/index.ts"
+import { runSeed } from "../../src/runSeed.ts"
 import { append } from "../../src/workloads/append.ts"
 import { bank } from "../../src/workloads/bank.ts"
 import { dual } from "../../src/workloads/dual.ts"

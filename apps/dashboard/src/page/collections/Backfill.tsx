@@ -1,5 +1,5 @@
 /** The unfinished backfill of a collection, with its progress. */
-import type { CollectionRow } from "@reefkv/server/dashboard"
+import type { CollectionRow } from "@reefkv/server"
 import { counted, whole } from "../parts/format.ts"
 
 export const Backfill = ({ collection: { backfill, hasMore, rows } }: { readonly collection: CollectionRow }) => {

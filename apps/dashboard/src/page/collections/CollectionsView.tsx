@@ -1,5 +1,5 @@
 /** The collections and queues that programs have written, and the one that the address names. */
-import type { CollectionRow } from "@reefkv/server/dashboard"
+import type { CollectionRow } from "@reefkv/server"
 import { type ReactNode, useEffect, useState } from "react"
 import { whole } from "../parts/format.ts"
 import { api } from "../state/api.ts"

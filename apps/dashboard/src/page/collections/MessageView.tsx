@@ -1,5 +1,5 @@
 /** One message or dead letter in full. */
-import type { MessageDetail } from "@reefkv/server/internal/dashboard"
+import type { MessageDetail } from "@reefkv/server"
 import { api } from "../state/api.ts"
 import { queryWith } from "../state/route.ts"
 import { useAnswer } from "../state/useAnswer.ts"

@@ -1,5 +1,5 @@
 /** The retries of a queue, and the groups that a failed or postponed message holds back. */
-import type { QueueFailures } from "@reefkv/server/internal/dashboard"
+import type { QueueFailures } from "@reefkv/server"
 import { age, sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { countText } from "./parts.tsx"

@@ -1,5 +1,5 @@
 /** For the first page: the queues with their dead letters and oldest messages, the most urgent first. Without queues it is empty. */
-import type { QueueFailures, QueueRow } from "@reefkv/server/internal/dashboard"
+import type { QueueFailures, QueueRow } from "@reefkv/server"
 import { counted } from "../parts/format.ts"
 import { api } from "../state/api.ts"
 import { useAnswer } from "../state/useAnswer.ts"

@@ -1,5 +1,5 @@
 /** A queue: how many messages are in each state, a page of those in one state, and its schedules. */
-import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server/internal/dashboard"
+import type { MessageRow, MessageState, MessagesPage } from "@reefkv/server"
 import type { SubmitEvent } from "react"
 import { age, sentence } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"

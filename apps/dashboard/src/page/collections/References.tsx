@@ -1,5 +1,5 @@
 /** Links to the parents and children of a collection. */
-import type { CollectionRow } from "@reefkv/server/dashboard"
+import type { CollectionRow } from "@reefkv/server"
 import { listLink } from "./route.ts"
 
 const Link = ({ name }: { readonly name: string }) => (

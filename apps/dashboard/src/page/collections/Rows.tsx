@@ -1,5 +1,5 @@
 /** A page of the rows of a collection: all of them, or those of a search. */
-import type { RowsPage } from "@reefkv/server/dashboard"
+import type { RowsPage } from "@reefkv/server"
 import { counted } from "../parts/format.ts"
 import { Table } from "../parts/Table.tsx"
 import { api } from "../state/api.ts"

@@ -1,5 +1,5 @@
 /** Finds rows by their key or by an index. A search only changes the address. */
-import type { IndexRow } from "@reefkv/server/internal/dashboard"
+import type { IndexRow } from "@reefkv/server"
 import { type SubmitEvent, useState } from "react"
 import { open } from "../state/route.ts"
 import type { CollectionProps } from "./parts.tsx"

@@ -1,4 +1,4 @@
-import type { MessageState } from "@reefkv/server/internal/dashboard"
+import type { MessageState } from "@reefkv/server"
 
 /** `time` names the time that matters in the state. */
 export const messageStates: Readonly<Record<MessageState, { title: string; time: string; meaning: string }>> = {

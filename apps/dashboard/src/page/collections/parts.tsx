@@ -1,7 +1,6 @@
 /** What the views of rows and of messages share. */
 
-import type { CollectionRow } from "@reefkv/server/dashboard"
-import type { Count, FullValue, PageLinks, QueueProgress } from "@reefkv/server/internal/dashboard"
+import type { CollectionRow, Count, FullValue, PageLinks, QueueProgress } from "@reefkv/server"
 import { age, sentence, whole } from "../parts/format.ts"
 import type { Answer } from "../state/useAnswer.ts"
 import { listLink } from "./route.ts"

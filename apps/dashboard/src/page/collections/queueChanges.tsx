@@ -1,5 +1,5 @@
 /** The buttons that change a queue, and what a person is asked first. */
-import type { Backlog, GroupBacklog, QueueChange } from "@reefkv/server/internal/dashboard"
+import type { Backlog, GroupBacklog, QueueChange } from "@reefkv/server"
 import { createContext, type ReactNode, use, useCallback, useState } from "react"
 import { Confirm, type Wording } from "../parts/Confirm.tsx"
 import { counted } from "../parts/format.ts"

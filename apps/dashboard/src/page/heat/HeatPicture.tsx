@@ -1,5 +1,5 @@
 /** The heat as a picture that mouse and arrow keys explore cell by cell. */
-import type { Heat } from "@reefkv/server/dashboard"
+import type { Heat } from "@reefkv/server"
 import { type KeyboardEvent, type PointerEvent, useEffect, useRef, useState } from "react"
 import type { Span } from "../map/layout.ts"
 import { readPalette } from "../map/palette.ts"

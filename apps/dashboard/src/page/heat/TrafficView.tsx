@@ -1,5 +1,5 @@
 /** The key visualizer: which keys were read or written when. */
-import type { Heat } from "@reefkv/server/dashboard"
+import type { Heat } from "@reefkv/server"
 import { useState } from "react"
 import { type Span, whole, zoomed } from "../map/layout.ts"
 import { Choice } from "../parts/Choice.tsx"

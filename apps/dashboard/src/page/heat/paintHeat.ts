@@ -1,5 +1,5 @@
 /** Draws the traffic of the key space over time: time to the right, keys upwards, more traffic in a stronger colour. */
-import type { Heat } from "@reefkv/server/dashboard"
+import type { Heat } from "@reefkv/server"
 import { commonStart, keyLabel } from "../map/keyLabel.ts"
 import type { Span } from "../map/layout.ts"
 import { type Palette, rgb } from "../map/palette.ts"

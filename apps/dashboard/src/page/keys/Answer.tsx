@@ -1,4 +1,4 @@
-import type { KeyReply } from "@reefkv/server/dashboard"
+import type { KeyReply } from "@reefkv/server"
 import { useMemo } from "react"
 import { counted, duration } from "../parts/format.ts"
 import { StepList } from "../parts/Steps.tsx"

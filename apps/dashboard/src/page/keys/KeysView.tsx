@@ -1,5 +1,5 @@
 /** Reads and writes keys, and shows the way that each request took. */
-import type { KeyReply } from "@reefkv/server/dashboard"
+import type { KeyReply } from "@reefkv/server"
 import { useEffect, useState } from "react"
 import { Pending } from "../collections/parts.tsx"
 import { api, messageOf } from "../state/api.ts"

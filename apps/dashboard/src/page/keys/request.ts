@@ -2,7 +2,7 @@
  * The request of the Keys view, in its form and in the address: `#keys?op=scan&key=a&end=b&kind=raw&from=ab`.
  * Opening an address runs a get or a scan. For a put or a delete it only fills the form, so that no link or reload writes.
  */
-import type { KeyRequest } from "@reefkv/server/dashboard"
+import type { KeyRequest } from "@reefkv/server"
 import { queryWith, withQuery } from "../state/route.ts"
 
 export const operations = { get: "get", put: "put", scan: "scan", delete: "delete" } as const

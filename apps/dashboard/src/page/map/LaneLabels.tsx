@@ -1,4 +1,4 @@
-import type { StoreRow } from "@reefkv/server/dashboard"
+import type { StoreRow } from "@reefkv/server"
 import { duration, whole } from "../parts/format.ts"
 import { colourClass } from "../parts/StoreName.tsx"
 import { faultText, isInTrouble } from "../parts/words.ts"

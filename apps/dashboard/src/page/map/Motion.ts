@@ -2,7 +2,7 @@
  * What the map shows between two states: tiles that glide to their new edges, replicas that grow and shrink. Every value
  * follows its target, so a new state may come at any time. Without motion the values are their targets.
  */
-import type { PeerRow, RegionRow } from "@reefkv/server/dashboard"
+import type { PeerRow, RegionRow } from "@reefkv/server"
 
 /** Parts of a lane's height. */
 export const LEADER = 1

@@ -1,5 +1,5 @@
 /** The map's canvas: decides when to draw and how. Between changes nothing is drawn and no frame is asked for. */
-import type { ClusterState } from "@reefkv/server/dashboard"
+import type { ClusterState } from "@reefkv/server"
 import { membersOf } from "../state/cluster.ts"
 import { type Geometry, geometryOf } from "./geometry.ts"
 import { edgesOf, isClose, regionAt, type Span, type WidthBy } from "./layout.ts"

@@ -1,5 +1,5 @@
 /** The key space, its regions and where their peers are. Mouse, touch and keyboard do the same three things: point, open, zoom. */
-import type { RegionRow } from "@reefkv/server/dashboard"
+import type { RegionRow } from "@reefkv/server"
 import { type KeyboardEvent, type PointerEvent, useEffect, useLayoutEffect, useRef, useState } from "react"
 import { bytes, counted, rateOf } from "../parts/format.ts"
 import { onKey } from "../parts/onKey.ts"

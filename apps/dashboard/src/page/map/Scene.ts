@@ -1,4 +1,4 @@
-import type { StoreRow } from "@reefkv/server/dashboard"
+import type { StoreRow } from "@reefkv/server"
 import type { Geometry } from "./geometry.ts"
 import type { Span } from "./layout.ts"
 import { type Palette, STORE_COLOURS } from "./palette.ts"

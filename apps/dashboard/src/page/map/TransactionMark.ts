@@ -2,7 +2,7 @@
  * One transaction at a time, drawn as a line that ties the regions it writes to: a ring for each prewrite, filled when it
  * commits, the primary's first. A real one takes milliseconds, so it is played slowly, and most others are not shown.
  */
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 
 const COMMIT_MS = 700
 const OTHERS_MS = 1150

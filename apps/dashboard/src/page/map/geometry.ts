@@ -1,5 +1,5 @@
 /** Rows of the map in CSS pixels: a ruler of keys, the strip of regions, then one lane for each store. */
-import type { StoreRow } from "@reefkv/server/dashboard"
+import type { StoreRow } from "@reefkv/server"
 import type { Span } from "./layout.ts"
 
 export const RULER = 22

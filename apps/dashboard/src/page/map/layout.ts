@@ -1,5 +1,5 @@
 /** Where regions lie on the strip: pure numbers between 0 (the first key) and 1 (the last). */
-import type { RegionRow } from "@reefkv/server/dashboard"
+import type { RegionRow } from "@reefkv/server"
 
 export type WidthBy = "count" | "size" | "traffic"
 

@@ -2,7 +2,7 @@
  * Draws more regions than there are pixels, as a fabric: a cell for each store and piece of the key space, stronger where the
  * store leads or holds more than its share. Cells are written as bytes and then stretched, so 20,000 regions take few ms.
  */
-import type { RegionRow } from "@reefkv/server/dashboard"
+import type { RegionRow } from "@reefkv/server"
 import { RULER, STRIP, toPixel, toPlace } from "./geometry.ts"
 import { regionAt } from "./layout.ts"
 import { paintKeys } from "./paintKeys.ts"

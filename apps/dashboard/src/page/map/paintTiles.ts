@@ -1,5 +1,5 @@
 /** Draws regions that are wide enough to be seen one by one. */
-import type { RegionRow } from "@reefkv/server/dashboard"
+import type { RegionRow } from "@reefkv/server"
 import { RULER, STRIP, toPixel } from "./geometry.ts"
 import type { Bar, Tile } from "./Motion.ts"
 import { paintKeys } from "./paintKeys.ts"

@@ -1,4 +1,4 @@
-import type { StoreRow } from "@reefkv/server/dashboard"
+import type { StoreRow } from "@reefkv/server"
 import { STORE_COLOURS } from "../map/palette.ts"
 import { membersOf } from "../state/cluster.ts"
 import { storeLink } from "../state/route.ts"

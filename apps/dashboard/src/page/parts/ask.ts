@@ -1,5 +1,5 @@
 /** What a person is asked before the cluster is changed. */
-import type { Action, RegionRow, StoreRow } from "@reefkv/server/dashboard"
+import type { Action, RegionRow, StoreRow } from "@reefkv/server"
 import { createContext, useContext } from "react"
 import type { Wording } from "./Confirm.tsx"
 import { counted } from "./format.ts"

@@ -1,5 +1,5 @@
 /** Sentences about stores and balancers that several views share. */
-import type { SchedulerRow, StoreRow } from "@reefkv/server/dashboard"
+import type { SchedulerRow, StoreRow } from "@reefkv/server"
 import { counted } from "./format.ts"
 
 export const isInTrouble = ({ fault, liveness }: StoreRow): boolean => liveness !== "alive" || fault !== undefined

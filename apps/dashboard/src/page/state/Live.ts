@@ -2,7 +2,7 @@
  * The page's one source of truth: follows the server's stream of messages and tells React when there is something new. While
  * the page is held, messages are still applied, but the page goes on showing the state of that moment.
  */
-import type { ClusterState, LiveMessage } from "@reefkv/server/dashboard"
+import type { ClusterState, LiveMessage } from "@reefkv/server"
 import { applyMessage } from "./cluster.ts"
 
 export type Connection = "connecting" | "live" | "lost"

@@ -1,4 +1,4 @@
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 
 export interface StoryStep {
   readonly name: string

@@ -16,7 +16,7 @@ import type {
   RegionDetail,
   RowDetail,
   RowsPage
-} from "@reefkv/server/internal/dashboard"
+} from "@reefkv/server"
 
 /** Longer than any wait of the server. A browser has few connections to one host, and silent requests would take them all. */
 const answerMsMax = 30_000

@@ -2,7 +2,7 @@
  * Regions report only changes, so those of a silent store keep their last row: its peers look well, and its leaders still lead.
  * The page shows what follows from the silence: these peers do not answer, and a region that they led has no known leader.
  */
-import type { ClusterState, PeerRow, RegionRow } from "@reefkv/server/dashboard"
+import type { ClusterState, PeerRow, RegionRow } from "@reefkv/server"
 
 interface Seen {
   readonly regions: ReadonlyArray<RegionRow>

@@ -2,7 +2,7 @@
  * The cluster as the page knows it: `applyMessage` makes the next state from the last one and a message of the server. Pure;
  * unchanged lists keep their identity, so that what is drawn from them is drawn again only after a change.
  */
-import type { ClusterChange, ClusterState, EventRow, LiveMessage, RegionRow, StoreRow } from "@reefkv/server/dashboard"
+import type { ClusterChange, ClusterState, EventRow, LiveMessage, RegionRow, StoreRow } from "@reefkv/server"
 import { compareKeys, holds } from "./keyText.ts"
 
 /** Kept apart, so that thousands of transactions do not displace the last split. */

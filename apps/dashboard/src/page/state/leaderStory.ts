@@ -1,4 +1,4 @@
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import type { Story } from "./Story.ts"
 
 export interface LeaderStory {

@@ -1,5 +1,5 @@
 /** The split of a region, from its measurement to the heartbeats of what came out of it. */
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import { isSilent, type Story, type StoryStep } from "./Story.ts"
 
 const plan: ReadonlyArray<{ readonly name: string; readonly types: ReadonlyArray<string>; readonly meaning: string }> =

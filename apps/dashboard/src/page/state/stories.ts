@@ -2,7 +2,7 @@
  * Events that belong together, as one story with steps: a split, a merge, a transaction, an operator, an election. Pure: the page
  * builds the stories again from the known events after each change.
  */
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import { addLeader, type LeaderStory } from "./leaderStory.ts"
 import { addMergeEvent } from "./mergeStory.ts"
 import { addOperatorEvent } from "./operatorStory.ts"

@@ -1,5 +1,5 @@
 /** A transaction in two phases: lock every key, then decide by the primary key. */
-import type { EventRow } from "@reefkv/server/dashboard"
+import type { EventRow } from "@reefkv/server"
 import { duration } from "../parts/format.ts"
 import type { Story } from "./Story.ts"
 

@@ -1,4 +1,4 @@
-import type { ClusterState } from "@reefkv/server/dashboard"
+import type { ClusterState } from "@reefkv/server"
 import { createContext, useContext, useEffect, useState } from "react"
 import { messageOf } from "./api.ts"
 import { asSeen } from "./asSeen.ts"

@@ -1,4 +1,4 @@
-import type { RegionDetail } from "@reefkv/server/dashboard"
+import type { RegionDetail } from "@reefkv/server"
 import { counted, duration } from "../parts/format.ts"
 import { Term } from "../parts/Term.tsx"
 

@@ -1,4 +1,4 @@
-import type { PeerRow, RegionDetail, RegionRow } from "@reefkv/server/dashboard"
+import type { PeerRow, RegionDetail, RegionRow } from "@reefkv/server"
 import { whole } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"
 import { Term } from "../parts/Term.tsx"

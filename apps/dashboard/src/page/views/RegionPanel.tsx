@@ -1,5 +1,5 @@
 /** One region: what it holds, who leads it, how far its peers are, and what can be done with it. */
-import type { RegionDetail, RegionRow } from "@reefkv/server/dashboard"
+import type { RegionDetail, RegionRow } from "@reefkv/server"
 import {
   addQuestion,
   mergeQuestion,

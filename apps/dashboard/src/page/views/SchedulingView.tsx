@@ -1,5 +1,5 @@
 /** What the scheduler is changing, and why it leaves the rest alone. */
-import type { OperatorRow } from "@reefkv/server/dashboard"
+import type { OperatorRow } from "@reefkv/server"
 import { duration } from "../parts/format.ts"
 import { Omitted } from "../parts/Omitted.tsx"
 import { Term } from "../parts/Term.tsx"

@@ -1,6 +1,5 @@
 /** The first line of the page: what is wrong and what to do, or that all is well. */
-import type { BackupRow, Problem } from "@reefkv/server/dashboard"
-import type { QueueRow } from "@reefkv/server/internal/dashboard"
+import type { BackupRow, Problem, QueueRow } from "@reefkv/server"
 import { useMemo } from "react"
 import { needsLook } from "../collections/QueueSummary.tsx"
 import { listLink } from "../collections/route.ts"

@@ -1,4 +1,4 @@
-import type { StoreRow } from "@reefkv/server/dashboard"
+import type { StoreRow } from "@reefkv/server"
 import { drainQuestion, useAsk } from "../parts/ask.ts"
 import { bytes, duration, whole } from "../parts/format.ts"
 import { StoreName } from "../parts/StoreName.tsx"

@@ -1,6 +1,6 @@
 /** Every moment that the page has seen, so that a person can look back at once. Older moments are kept less densely. */
 import { applyMessage } from "@reefkv/app-dashboard/page"
-import type { ClusterState } from "@reefkv/server/dashboard"
+import type { ClusterState } from "@reefkv/server"
 import type { Flight, Frame, Line, Stage } from "../../world/protocol.ts"
 
 export interface Moment {

@@ -4,7 +4,7 @@
  * Looking back shows moments that the page has kept. Going on from there starts the cluster again from its seed, repeats what was
  * done until then, and forgets the rest.
  */
-import type { Action, RegionDetail } from "@reefkv/server/dashboard"
+import type { Action, RegionDetail } from "@reefkv/server"
 import type { Flight, FromWorker, RanResult, Recipe, RunName, ToWorker, Until } from "../../world/protocol.ts"
 import { History, type Mark, type Moment } from "./History.ts"
 

@@ -2,7 +2,7 @@
  * The dashboard's components ask the server that sent them. Here the cluster is in the page, so their requests are answered by
  * it: `fetch` of `./api/…` never leaves the tab.
  */
-import type { Action, ClusterState, Refusal, RegionDetail } from "@reefkv/server/dashboard"
+import type { Action, ClusterState, Refusal, RegionDetail } from "@reefkv/server"
 import type { Player } from "./Player.ts"
 
 const api = "./api/"

@@ -164,7 +164,7 @@ const transaction: Tour = {
     {
       title: "The client dies after locking its keys",
       text: "A client changes 300 users in several regions. In the first phase it has locked every key. The second phase would begin by committing one of the keys, the primary key, which commits the whole transaction. At this moment the client's process dies.",
-      code: "packages/network-client/src/txn/commit/commit.ts",
+      code: "packages/client/src/txn/commit/commit.ts",
       commands: ["load 300 and die"],
       speed: 0.05,
       until: { answered: true, forMs: 3_000 }
@@ -172,7 +172,7 @@ const transaction: Tour = {
     {
       title: "Readers are not blocked",
       text: "A reader finds a lock, and checks the transaction's status at the primary key. The transaction has not committed, so the reader returns the previous value. The check also ensures that the transaction can only commit with a later timestamp than this read.",
-      code: "packages/network-client/src/txn/reads/SnapshotReads.ts",
+      code: "packages/client/src/txn/reads/SnapshotReads.ts",
       commands: ["get user/0003"],
       speed: 0.1,
       until: { answered: true, forMs: 5_000 }
@@ -180,7 +180,7 @@ const transaction: Tour = {
     {
       title: "A writer waits",
       text: "A writer must lock the key itself. It cannot know that the other client is dead, so it waits until that client's lock has expired. Then the writer rolls the transaction back, at the primary key first, and writes.",
-      code: "packages/network-client/src/txn/locks/clearLocks.ts",
+      code: "packages/client/src/txn/locks/clearLocks.ts",
       commands: ["put user/0003 Ada"],
       speed: 1,
       until: { answered: true, forMs: 10_000 }

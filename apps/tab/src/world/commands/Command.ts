@@ -1,5 +1,5 @@
 /** A command of the console, and how its words are read. A refusal is an Error with a sentence for the person who typed it. */
-import type { SimStore } from "@reefkv/sim/parts"
+import type { SimStore } from "@reefkv/sim"
 import type { Lab } from "../Lab.ts"
 import type { Until } from "../protocol.ts"
 

@@ -1,5 +1,5 @@
 /** Commands of clients: each is a transaction, run by the client of packages/client. */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, Transaction } from "@reefkv/client"
 import { Effect, Stream } from "effect"
 import { decodeUtf8 } from "../People.ts"
 import type { Until } from "../protocol.ts"

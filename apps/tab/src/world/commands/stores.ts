@@ -1,5 +1,5 @@
 /** Commands that do something to a store or to the scheduler: mostly harm. */
-import { contentOf, type SimStore } from "@reefkv/sim/parts"
+import { contentOf, type SimStore } from "@reefkv/sim"
 import type { Lab } from "../Lab.ts"
 import { type Command, refuse, storeOf } from "./Command.ts"
 

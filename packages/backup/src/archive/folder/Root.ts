@@ -4,7 +4,7 @@
  */
 import { readdirSync, statSync } from "node:fs"
 import { statfs } from "node:fs/promises"
-import { makeDirectory } from "@reefkv/disk/internal"
+import { makeDirectory } from "@reefkv/base"
 import { checkMounted } from "./mounts.ts"
 
 /** A file system call that must reach the volume, because no cache on this machine can answer it. */

@@ -17,8 +17,8 @@ import {
   publish,
   syncDataLater,
   syncDirectoryLater
-} from "@reefkv/disk/internal"
-import { messageOf } from "@reefkv/wire/internal"
+} from "@reefkv/base"
+import { messageOf } from "@reefkv/wire"
 import { Clock, Effect, Fiber, Option, Stream } from "effect"
 import {
   type Archive,

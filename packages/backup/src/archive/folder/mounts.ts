@@ -4,7 +4,7 @@
  */
 import { existsSync, lstatSync, readFileSync, realpathSync } from "node:fs"
 import { dirname, join, relative, resolve } from "node:path"
-import { codeOf, isDenied } from "@reefkv/disk/internal"
+import { codeOf, isDenied } from "@reefkv/base"
 
 export interface MountTables {
   readonly declared: string

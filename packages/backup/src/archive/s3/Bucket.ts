@@ -4,7 +4,7 @@
  * from the server or the runtime.
  */
 import { createHash } from "node:crypto"
-import { doubledMs } from "@reefkv/wire/internal"
+import { doubledMs } from "@reefkv/wire"
 import { AwsV4Signer } from "aws4fetch"
 import { Clock, Effect, Random, Result } from "effect"
 import { ArchiveError } from "../Archive.ts"

@@ -2,8 +2,8 @@
  * Sends one HTTP request and reads its whole response, with timeouts. `fetch` alone would wait for minutes on a
  * connection that has stalled.
  */
-import { codeOf, isDenied } from "@reefkv/disk/internal"
-import { messageOf } from "@reefkv/wire/internal"
+import { codeOf, isDenied } from "@reefkv/base"
+import { messageOf } from "@reefkv/wire"
 import { Effect } from "effect"
 
 /** The timeout for a response to begin, and for each further piece of it. */

@@ -1,5 +1,5 @@
 /** Where a bucket is, and how requests to it are signed. */
-import { shown, shownType } from "@reefkv/wire/internal"
+import { shown, shownType } from "@reefkv/wire"
 import { Effect } from "effect"
 import { ArchiveError, isName } from "../Archive.ts"
 import { type Environment, firstOf, invalidOption, type S3Options } from "../options.ts"

@@ -1,10 +1,12 @@
 import { expect, test } from "bun:test"
 import { createDecipheriv, createHash, hkdfSync } from "node:crypto"
 import { Effect } from "effect"
-import { frameBytes, headerBytes, tagBytes } from "../../src/encryption/cipher.ts"
-import { keysOf } from "../../src/encryption/keys.ts"
-import { withKeys } from "../../src/encryption/withKeys.ts"
-import { makeMemoryArchive, readWhole, within } from "../../src/internal/index.ts"
+import { readWhole } from "../../../src/archive/chunks.ts"
+import { frameBytes, headerBytes, tagBytes } from "../../../src/archive/encryption/cipher.ts"
+import { keysOf } from "../../../src/archive/encryption/keys.ts"
+import { withKeys } from "../../../src/archive/encryption/withKeys.ts"
+import { makeMemoryArchive } from "../../../src/archive/memory.ts"
+import { within } from "../../../src/archive/within.ts"
 import { bytes, failureOf, inPieces, pattern, run, textOf } from "../contract.ts"
 
 const [key, otherKey] = [Buffer.alloc(32, "first key "), Buffer.alloc(32, "second key ")]

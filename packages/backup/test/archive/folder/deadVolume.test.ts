@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Fiber, Stream } from "effect"
-import { makeFolderArchive } from "../../src/internal/index.ts"
+import { makeFolderArchive } from "../../../src/archive/folder/folderArchive.ts"
 
 test("the calls on a volume that does not answer share one question, touch no file, and can be interrupted", async () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-volume-"))

@@ -2,8 +2,9 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { checkMounted } from "../../src/folder/mounts.ts"
-import { makeFolderArchive, readWhole } from "../../src/internal/index.ts"
+import { readWhole } from "../../../src/archive/chunks.ts"
+import { makeFolderArchive } from "../../../src/archive/folder/folderArchive.ts"
+import { checkMounted } from "../../../src/archive/folder/mounts.ts"
 import { failureOf } from "../contract.ts"
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-mounts-")))

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { Clock, Effect, Stream } from "effect"
-import { openArchive, readWhole } from "../../src/internal/index.ts"
-import { partBytes } from "../../src/s3/upload.ts"
-import { type Minio, minioPath, startMinio, withMinio } from "../../src/testing/index.ts"
+import { readWhole } from "../../../src/archive/chunks.ts"
+import { openArchive } from "../../../src/archive/openArchive.ts"
+import { partBytes } from "../../../src/archive/s3/upload.ts"
+import { type Minio, minioPath, startMinio, withMinio } from "../../../src/archive/testing/minio.ts"
 import { after, archiveContract, bytes, failureOf, namesOf, pattern, run, textOf } from "../contract.ts"
 
 const timeoutMs = 90_000

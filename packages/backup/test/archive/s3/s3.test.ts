@@ -3,11 +3,13 @@ import { describe, expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { Stream } from "effect"
-import { checkConditions, openArchive, readWhole } from "../../src/internal/index.ts"
-import { attemptsMax } from "../../src/s3/Bucket.ts"
-import { hidden } from "../../src/s3/secrets.ts"
-import { bucketUrl } from "../../src/s3/settings.ts"
-import { partBytes } from "../../src/s3/upload.ts"
+import { checkConditions } from "../../../src/archive/checkConditions.ts"
+import { readWhole } from "../../../src/archive/chunks.ts"
+import { openArchive } from "../../../src/archive/openArchive.ts"
+import { attemptsMax } from "../../../src/archive/s3/Bucket.ts"
+import { hidden } from "../../../src/archive/s3/secrets.ts"
+import { bucketUrl } from "../../../src/archive/s3/settings.ts"
+import { partBytes } from "../../../src/archive/s3/upload.ts"
 import { bytes, failureOf } from "../contract.ts"
 import { answer, credentials, errorXml, lost, refusal, scriptedS3, stored } from "../scriptedS3.ts"
 
@@ -196,7 +198,7 @@ describe("a list", () => {
 
 describe("a message", () => {
   test("about a missing right names all rights of the guide's policy", async () => {
-    const guide = readFileSync(join(import.meta.dir, "../../../../docs/guide/backup.md"), "utf8")
+    const guide = readFileSync(join(import.meta.dir, "../../../../../docs/guide/backup.md"), "utf8")
     const rights = JSON.parse(/```json\n(.*?)```/s.exec(guide)[1]).Statement.flatMap(({ Action }) => Action)
     using s3 = await scriptedS3(refusal(403, "AccessDenied"))
     const { message, reason } = await s3.failureOf(readWhole(s3.archive, "a"))

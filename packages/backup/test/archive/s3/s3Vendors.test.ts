@@ -1,8 +1,10 @@
 /** What the manuals of Amazon S3 and Cloudflare R2 ask of a client. */
 import { expect, spyOn, test } from "bun:test"
 import { Clock, Duration, Effect, Latch } from "effect"
-import { checkConditions, openArchive, readWhole } from "../../src/internal/index.ts"
-import { partBytes } from "../../src/s3/upload.ts"
+import { checkConditions } from "../../../src/archive/checkConditions.ts"
+import { readWhole } from "../../../src/archive/chunks.ts"
+import { openArchive } from "../../../src/archive/openArchive.ts"
+import { partBytes } from "../../../src/archive/s3/upload.ts"
 import { answer, credentials, refusal, scriptedS3, stored } from "../scriptedS3.ts"
 
 const opening = ({ endpoint }, s3: object, environment = {}) =>

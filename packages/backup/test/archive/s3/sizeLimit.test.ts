@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { attemptsMax } from "../../src/s3/Bucket.ts"
+import { attemptsMax } from "../../../src/archive/s3/Bucket.ts"
 import { answer, refusal, scriptedS3 } from "../scriptedS3.ts"
 
 test.each([

@@ -9,8 +9,7 @@
  * started (RerunLock.ts).
  */
 
-import { type kvrpcpb, mapKey } from "@reefkv/wire"
-import { timeoutText } from "@reefkv/wire/internal"
+import { type kvrpcpb, mapKey, timeoutText } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../../contract/arguments.ts"
 import { type Bytes, checkedKey, checkedValue, own, toKey } from "../../contract/Bytes.ts"

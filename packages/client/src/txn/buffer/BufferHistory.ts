@@ -2,7 +2,7 @@
  * Keeps the earlier values of a write buffer's keys while views of earlier buffer versions are open. At most one value
  * of a key is kept for each view that was opened, so a write costs the same however many views there are.
  */
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow } from "@reefkv/wire"
 import { SortedIds } from "./SortedIds.ts"
 
 export interface Known {

@@ -7,8 +7,7 @@
  * process reads them in place. In V8 each array of bytes takes 100 to 200 bytes besides its content, so a large transaction keeps
  * only offsets, and makes the views when they are needed.
  */
-import { EMPTY, type KeyCodec } from "@reefkv/wire"
-import { slabCopy } from "@reefkv/wire/internal"
+import { EMPTY, type KeyCodec, slabCopy } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import type { Mutation } from "./Mutation.ts"
 

@@ -1,5 +1,5 @@
 /** A set of strings in order. It is divided into chunks, so that an insert moves few entries however many there are. */
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow } from "@reefkv/wire"
 
 const chunkMax = 512
 

@@ -6,8 +6,7 @@
  * either waits or pushes the commit timestamp of the lock's owner above its own. A commit that begins later gets a
  * higher timestamp, from the scheduler or by the rules of CommitTimestamps.ts in the storage package.
  */
-import { equalBytes, type kvrpcpb, mapKey } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX, equalBytes, type kvrpcpb, mapKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { endsWithin, type KeyItem } from "../../contract/keys.ts"

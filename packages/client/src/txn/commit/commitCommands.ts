@@ -1,6 +1,5 @@
 /** The two commands that can commit a transaction: KvPrewrite and KvCommit. */
-import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { composeTimestamp, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, StoreFeature } from "@reefkv/wire"
 import { encodeKeys, type KeyItem, type Range } from "../../contract/keys.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
 import { forItems, onLocks } from "../requests/commands.ts"

@@ -7,7 +7,7 @@
  * only lock its keys. A store that cannot obtain a timestamp, or has not announced the feature, does not run the
  * prewrite. That costs one more round trip.
  */
-import { StoreFeature } from "@reefkv/wire/internal"
+import { StoreFeature } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"

@@ -1,6 +1,5 @@
 /** Creates the errors of transactions, and converts the stores' errors. */
-import { hex, isBytes, isOverLimit, type KeyCodec, type kvrpcpb, printable } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { codeOfText, hex, isBytes, isOverLimit, type KeyCodec, type kvrpcpb, printable } from "@reefkv/wire"
 import { explained, invalidArgument, KvError, reasonOfText } from "../../contract/KvError.ts"
 import { withVersionAdvice } from "../../keyForm/refusals.ts"
 

@@ -4,8 +4,7 @@
  * timestamp that a program passes in is compared with that record. The GC safe point cannot do this job, because
  * keyspaces share it and stores learn of it late.
  */
-import { EMPTY, pdpb, services, splitKeyspace } from "@reefkv/wire"
-import { historyStartName } from "@reefkv/wire/internal"
+import { EMPTY, historyStartName, pdpb, services, splitKeyspace } from "@reefkv/wire"
 import { Effect } from "effect"
 import { KvError } from "../../contract/KvError.ts"
 import { isUnimplemented } from "../../pd/PdClient.ts"

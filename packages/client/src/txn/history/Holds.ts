@@ -3,7 +3,7 @@
  * collection. A read holds back the GC safe point for one GC life time, so the client periodically reads one key at
  * each holder's timestamp. On TiKV the client renews a GC barrier instead.
  */
-import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire/internal"
+import { ChurnSet, codeOfText, type KvErrorCode } from "@reefkv/wire"
 import { Effect, Latch } from "effect"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"

@@ -1,6 +1,5 @@
 /** Validates a snapshot timestamp that a program has passed in. */
-import { TIMESTAMP_MAX, terminalLine } from "@reefkv/wire"
-import { shown } from "@reefkv/wire/internal"
+import { shown, TIMESTAMP_MAX, terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
 import { invalidArgument, KvError } from "../../contract/KvError.ts"
 import type { Routing } from "../../routing/makeRouting.ts"

@@ -4,8 +4,7 @@
  * A queue position takes all its keys in one step, and waits only for earlier positions, so positions cannot deadlock. Each position
  * belongs to an open call, and the callers bound the number of those. WriteQueue.ts of @reefkv/client lists all queues.
  */
-import { mapKey } from "@reefkv/wire"
-import { ChurnMap } from "@reefkv/wire/internal"
+import { ChurnMap, mapKey } from "@reefkv/wire"
 import type { Range } from "../../contract/keys.ts"
 import { endId } from "../buffer/RangeSet.ts"
 

@@ -3,8 +3,8 @@
  * (Lookup.ts). Keys and ranges are not checked or copied.
  */
 
+import type { PairPage } from "@reefkv/wire"
 import { prefixEnd } from "@reefkv/wire"
-import type { PairPage } from "@reefkv/wire/internal"
 import { Effect, Stream } from "effect"
 import { nonEmpty } from "../../contract/arguments.ts"
 import type { KvError } from "../../contract/KvError.ts"

@@ -1,6 +1,5 @@
 /** The client's types for the requests and results of KvRead. The command is described in storage/src/txn/read.ts. */
-import { EMPTY, type KeyCodec, kvrpcpb } from "@reefkv/wire"
-import { PairPage, StoreFeature } from "@reefkv/wire/internal"
+import { EMPTY, type KeyCodec, kvrpcpb, PairPage, StoreFeature } from "@reefkv/wire"
 import { KvError } from "../../contract/KvError.ts"
 import { type Range, requestBounds } from "../../contract/keys.ts"
 import type { Entry } from "../../contract/options.ts"

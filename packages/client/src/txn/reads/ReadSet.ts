@@ -3,8 +3,7 @@
  * ranges. RecordedReads.ts fills the set. A serializable transaction repeats these reads before it commits
  * (checkReads.ts).
  */
-import { keyInRange, mapKey } from "@reefkv/wire"
-import { slabCopy } from "@reefkv/wire/internal"
+import { keyInRange, mapKey, slabCopy } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"

@@ -1,6 +1,5 @@
 /** A snapshot reader whose read set has every result that the reader has returned. */
-import { concatBytes, mapKey, nextKey } from "@reefkv/wire"
-import { slabCopy } from "@reefkv/wire/internal"
+import { concatBytes, mapKey, nextKey, slabCopy } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"

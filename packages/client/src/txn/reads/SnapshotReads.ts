@@ -1,7 +1,6 @@
 /** Reads at one timestamp, for snapshots and for transactions. */
 
-import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
-import { type PairPage, StoreFeature } from "@reefkv/wire/internal"
+import { type kvrpcpb, mapKey, type PairPage, printable, StoreFeature } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { type Block, type BlockSince, blockCommand, blockOf } from "../../backup/blocks.ts"
 import { limitOf, rangeOf } from "../../contract/arguments.ts"

@@ -11,8 +11,7 @@
  * the call either. It gets half of the call's time, and then the client falls back to the scheduler and the ordinary
  * command, which succeed or report the cause.
  */
-import { kvrpcpb, mapKey } from "@reefkv/wire"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { kvrpcpb, mapKey, StoreFeature } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import type { KeyItem, Range } from "../../contract/keys.ts"
 import type { Routing } from "../../routing/makeRouting.ts"

@@ -1,5 +1,5 @@
 /** Turns the pages that a snapshot reads into the stream of a scan, and merges the writes of a transaction into it. */
-import { PairPage } from "@reefkv/wire/internal"
+import { PairPage } from "@reefkv/wire"
 import { Effect, Option, Scope, Stream } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"

@@ -1,6 +1,14 @@
 /** Builds the transactional commands, each for one region. All are idempotent, so they can be retried. */
-import { type KeyCodec, kvrpcpb, mapKey, TIMESTAMP_MAX } from "@reefkv/wire"
-import { CHECK_SOURCE, GIVEN_SOURCE, RERUN_SOURCE, RESOLVER_SOURCE } from "@reefkv/wire/internal"
+import {
+  CHECK_SOURCE,
+  GIVEN_SOURCE,
+  type KeyCodec,
+  kvrpcpb,
+  mapKey,
+  RERUN_SOURCE,
+  RESOLVER_SOURCE,
+  TIMESTAMP_MAX
+} from "@reefkv/wire"
 import { encodeKeys, type KeyItem, type Range, requestBounds } from "../../contract/keys.ts"
 import { type BatchCommand, batchCommand, type Command, type RegionReply } from "../../routing/Command.ts"
 import type { CachedRegion } from "../../routing/RegionCache.ts"

@@ -6,8 +6,7 @@
  * sufficient while all writers of a key are in this client. If other clients write the key too, it lets only one
  * transaction of this client wait in the store at a time.
  */
-import { mapKey } from "@reefkv/wire"
-import { ChurnMap } from "@reefkv/wire/internal"
+import { ChurnMap, mapKey } from "@reefkv/wire"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import { KeyQueue, type QueuePosition } from "../locks/KeyQueue.ts"

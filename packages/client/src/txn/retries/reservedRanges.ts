@@ -2,8 +2,7 @@
  * Chooses what a rerun reserves if other transactions keep changing what it reads. Each of its locks in a store then
  * also keeps writers out of these ranges, within the lock's region (ReservedRanges.ts in the storage package).
  */
-import { keyInRange, mapKey } from "@reefkv/wire"
-import { RESERVED_RANGES_MAX } from "@reefkv/wire/internal"
+import { keyInRange, mapKey, RESERVED_RANGES_MAX } from "@reefkv/wire"
 import { endsWithin, type Range } from "../../contract/keys.ts"
 import type { RegionCache } from "../../routing/RegionCache.ts"
 import { endId, nextId, rangeOfIds } from "../buffer/RangeSet.ts"

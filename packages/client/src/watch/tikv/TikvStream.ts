@@ -3,7 +3,7 @@
  * `server.grpc-concurrent-stream` calls. Each Watcher sees its own stream, which behaves like a stream from a ReefKV
  * store. Source: tikv `components/cdc/src/{service,delegate}.rs`.
  */
-import type { GrpcError } from "@reefkv/grpc"
+import type { GrpcError } from "@reefkv/rpc"
 import { cdcpb, EMPTY, encodeMemcomparable, mapKey, type RegionId } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import type { FeedListener, FeedRequests } from "../../store/StoreCall.ts"

@@ -1,7 +1,6 @@
 /** Which reads a commit validates, who validates them, and what counts as a change. */
 import { describe, expect, test } from "bun:test"
-import { composeTimestamp, EMPTY, mapKey } from "@reefkv/wire"
-import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX } from "@reefkv/wire/internal"
+import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX, composeTimestamp, EMPTY, mapKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { WriteBuffer } from "../../../src/txn/buffer/WriteBuffer.ts"
 import { checkReads, needsCheck, readsForStore } from "../../../src/txn/commit/checkReads.ts"

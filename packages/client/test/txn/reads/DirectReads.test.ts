@@ -1,6 +1,6 @@
 /** The store does not see a transaction's buffer, so direct reads must not ask it about buffered keys. */
 import { describe, expect, test } from "bun:test"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { StoreFeature } from "@reefkv/wire"
 import { Stream } from "effect"
 import { toBytes } from "../../../src/contract/Bytes.ts"
 import { DirectReads } from "../../../src/txn/reads/DirectReads.ts"

@@ -1,6 +1,6 @@
 /** Every way to read adds to the read set, and a commit can wait for the reads that are in flight. */
 import { expect, test } from "bun:test"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { StoreFeature } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { toBytes } from "../../../src/contract/Bytes.ts"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"

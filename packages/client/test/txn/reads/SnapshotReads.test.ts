@@ -1,7 +1,6 @@
 /** What a snapshot's reads send, and what they make of locks, refusals and short pages. */
 import { describe, expect, test } from "bun:test"
-import { backuppb, kvrpcpb } from "@reefkv/wire"
-import { CHECK_SOURCE, StoreFeature } from "@reefkv/wire/internal"
+import { backuppb, CHECK_SOURCE, kvrpcpb, StoreFeature } from "@reefkv/wire"
 import { Effect } from "effect"
 import { toBytes } from "../../../src/contract/Bytes.ts"
 import { someKey } from "../../../src/txn/history/Holds.ts"

@@ -1,6 +1,6 @@
 /** The first read of a snapshot, which brings the timestamp from a store. */
 import { describe, expect, test } from "bun:test"
-import { StoreFeature } from "@reefkv/wire/internal"
+import { StoreFeature } from "@reefkv/wire"
 import { Effect, Fiber } from "effect"
 import { toBytes } from "../../../src/contract/Bytes.ts"
 import { promptly } from "../SteppedTime.ts"

@@ -1,7 +1,6 @@
 /** The fields of the commands that depend on their options, and the helpers that send them. */
 import { expect, test } from "bun:test"
-import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
-import { CHECK_SOURCE, RERUN_SOURCE } from "@reefkv/wire/internal"
+import { CHECK_SOURCE, kvrpcpb, makeKeyCodec, RERUN_SOURCE } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import {
   commitTsCommand,

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test"
-import { keyInRange } from "@reefkv/wire"
-import { RESERVED_RANGES_MAX } from "@reefkv/wire/internal"
+import { keyInRange, RESERVED_RANGES_MAX } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { keysPerRegion, rangesAround } from "../../../src/txn/retries/reservedRanges.ts"

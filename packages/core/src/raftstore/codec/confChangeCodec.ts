@@ -3,7 +3,7 @@
  * holds the region's complete `changePeers` command (commandCodec.ts), as in TiKV.
  */
 import { decode, encode, eraftpb, type raft_cmdpb } from "@reefkv/wire"
-import type { ConfChangeSingle, ConfChangeTransition, ConfChangeV2 } from "../../raft/index.ts"
+import type { ConfChangeSingle, ConfChangeTransition, ConfChangeV2 } from "../../raft/types.ts"
 import { CommandError } from "./commandCodec.ts"
 
 const changeTypes: ReadonlyArray<ConfChangeSingle["type"]> = ["addNode", "removeNode", "addLearnerNode"]

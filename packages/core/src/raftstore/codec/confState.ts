@@ -11,7 +11,7 @@
  * Source: tikv `util::conf_state_from_region`.
  */
 import { metapb } from "@reefkv/wire"
-import type { ConfState } from "../../raft/index.ts"
+import type { ConfState } from "../../raft/types.ts"
 
 const { PeerRole } = metapb
 

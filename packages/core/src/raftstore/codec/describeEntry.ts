@@ -10,7 +10,7 @@ import {
   TIMESTAMP_BYTES,
   timestampOf
 } from "@reefkv/wire"
-import { type Entry, EntryKind } from "../../raft/index.ts"
+import { type Entry, EntryKind } from "../../raft/types.ts"
 import type { WriteCommand } from "../contract/Router.ts"
 import { type AdminCommand, CommandError, decodeCommand } from "./commandCodec.ts"
 import { decodeConfChange } from "./confChangeCodec.ts"

@@ -6,15 +6,8 @@
  * field for `commitTerm`: it is sent as `priority` (field 15, where raft-rs has its commit term), which is unused here.
  */
 import { eraftpb, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
-import {
-  type ConfState,
-  type Entry,
-  type Message,
-  type MessageType,
-  messageTypeNames,
-  noEntries,
-  type Snapshot
-} from "../../raft/index.ts"
+import { type Message, type MessageType, messageTypeNames } from "../../raft/message.ts"
+import { type ConfState, type Entry, noEntries, type Snapshot } from "../../raft/types.ts"
 
 export interface Envelope {
   readonly regionId: RegionId

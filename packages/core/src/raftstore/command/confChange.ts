@@ -12,8 +12,8 @@
  */
 
 import { epochOf, eraftpb, findPeerById, formatPeer, isVoter, metapb, type raft_cmdpb } from "@reefkv/wire"
-import { type Entry, leaveJoint } from "../../raft/index.ts"
 import { isQuorum } from "../../raft/isQuorum.ts"
+import { type Entry, leaveJoint } from "../../raft/types.ts"
 import { CommandError, decodeCommand } from "../codec/commandCodec.ts"
 import { confChangeOf, decodeConfChange } from "../codec/confChangeCodec.ts"
 import { confStateOf, isJoint } from "../codec/confState.ts"

@@ -27,7 +27,7 @@
  */
 
 import { metapb, type PeerId, type RegionId, raft_serverpb, type StoreId } from "@reefkv/wire"
-import { jointVote } from "../../raft/index.ts"
+import { jointVote } from "../../raft/quorum.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import { heartbeatStore } from "../peer/storeHeartbeats.ts"
 import { GracefulStop } from "../state/GracefulStop.ts"

@@ -5,7 +5,7 @@
  */
 import type { KeyRange, LogEntry } from "@reefkv/engine"
 import { compareBytes, EMPTY, epochOf, equalBytes, type metapb } from "@reefkv/wire"
-import { EntryKind } from "../../raft/index.ts"
+import { EntryKind } from "../../raft/types.ts"
 import { decodeCommand } from "../codec/commandCodec.ts"
 import type { WriteCommand } from "../contract/Router.ts"
 import { markGroupId } from "../disk/mark.ts"

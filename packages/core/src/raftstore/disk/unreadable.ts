@@ -1,7 +1,8 @@
 /** Distinguishes a failed read from proven corruption, and defines the backoff for retrying the read. */
-import { EngineError, rejoinAdvice } from "@reefkv/engine"
-import { isCorruption, isShortage, mayBeFailedRead, restartAdvice } from "@reefkv/engine/internal"
-import { doubledMs } from "@reefkv/wire/internal"
+
+import { isShortage, mayBeFailedRead } from "@reefkv/base"
+import { EngineError, isCorruption, rejoinAdvice, restartAdvice } from "@reefkv/engine"
+import { doubledMs } from "@reefkv/wire"
 
 /**
  * True if a page could not be read. That proves no damage, because a transient fault of a healthy disk looks the same.

@@ -28,9 +28,9 @@
  */
 
 import type { EngineError, GroupAppend } from "@reefkv/engine"
-import { Idleness } from "@reefkv/engine/internal"
+import { Idleness } from "@reefkv/engine"
 import { Effect, Exit, Scope } from "effect"
-import type { Ready } from "../../raft/index.ts"
+import type { Ready } from "../../raft/ready.ts"
 import { applyPeer, failPass, publish } from "../command/apply.ts"
 import { isHashMessage } from "../command/consistency/protocol.ts"
 import { onHashMessage, snapshotForHash } from "../command/consistency/replica.ts"

@@ -1,5 +1,5 @@
 /** Timers: the tick of every peer, and the periodic work of peers and store. All run inside the store's loop. */
-import { Idleness } from "@reefkv/engine/internal"
+import { Idleness } from "@reefkv/engine"
 import { Cause, Effect } from "effect"
 import { proposeCompactLog } from "../command/compactLog.ts"
 import { startCheckIfDue } from "../command/consistency/periodic.ts"

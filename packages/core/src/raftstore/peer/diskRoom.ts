@@ -2,8 +2,7 @@
  * Decides whether the disk is full. The store checks at startup, with each store heartbeat, and after many writes: on a
  * small volume, the writes between two heartbeats can be more than the reserve.
  */
-import { EngineError, type EngineStats, roomOnDisk } from "@reefkv/engine"
-import { reserveOf, usualReserveBytes } from "@reefkv/engine/internal"
+import { EngineError, type EngineStats, reserveOf, roomOnDisk, usualReserveBytes } from "@reefkv/engine"
 import { orFailedRead } from "../disk/unreadable.ts"
 import type { StoreState } from "../state/StoreState.ts"
 

@@ -23,7 +23,7 @@
  * hibernating followers count missed ticks.
  */
 import { type metapb, raft_serverpb, type StoreId } from "@reefkv/wire"
-import { MessageType } from "../../raft/index.ts"
+import { MessageType } from "../../raft/message.ts"
 import { isJoint } from "../codec/confState.ts"
 import { ticksPerRound } from "../health/Health.ts"
 import { heardFrom, type Peer } from "../state/Peer.ts"

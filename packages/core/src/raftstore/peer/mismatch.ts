@@ -7,10 +7,9 @@
  * its mismatches from that list, so a slow check cannot halt a peer whose data was replaced meanwhile. The list names
  * keys instead of regions, so a mismatch also follows its rows through splits, merges and recoveries.
  */
-import { EngineError, type EngineService, rejoinAdvice } from "@reefkv/engine"
-import { withOnlyCopyAdvice } from "@reefkv/engine/internal"
+import { EngineError, type EngineService, rejoinAdvice, withOnlyCopyAdvice } from "@reefkv/engine"
 import type { metapb } from "@reefkv/wire"
-import { DATA_DAMAGED } from "@reefkv/wire/internal"
+import { DATA_DAMAGED } from "@reefkv/wire"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import { asUnreadable } from "../disk/unreadable.ts"
 import { isOnlyVoter } from "../state/isOnlyVoter.ts"

@@ -26,7 +26,7 @@ import {
   type PeerId,
   type raft_serverpb
 } from "@reefkv/wire"
-import { MessageType, makeMessage } from "../../raft/index.ts"
+import { MessageType, makeMessage } from "../../raft/message.ts"
 import { fromEraft, mayCreatePeer, toRaftMessage } from "../codec/messageCodec.ts"
 import { logMismatchOf } from "../disk/logMismatch.ts"
 import { nothingApplied, type RegionState, readRegionState, readRemoval } from "../disk/records.ts"

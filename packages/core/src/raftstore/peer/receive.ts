@@ -1,6 +1,6 @@
 /** Steps the messages of other stores into the Raft nodes of their peers, and creates a peer if a message allows it. */
 import { raft_serverpb } from "@reefkv/wire"
-import { MessageType } from "../../raft/index.ts"
+import { MessageType } from "../../raft/message.ts"
 import { fromEraft } from "../codec/messageCodec.ts"
 import { readRegionState } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"

@@ -3,7 +3,7 @@
  * Then puts them into the store's outbox.
  */
 import { epochOf, eraftpb, type metapb, raft_serverpb } from "@reefkv/wire"
-import { type Message, MessageType } from "../../raft/index.ts"
+import { type Message, MessageType } from "../../raft/message.ts"
 import { toRaftMessage } from "../codec/messageCodec.ts"
 import type { ConfChangePosition } from "../disk/records.ts"
 import type { Peer } from "../state/Peer.ts"

@@ -16,12 +16,12 @@
  * While a worker replaces the data, the peer's Ready is outstanding: Raft returns no further Ready, and no entry is applied. If
  * the peer must be destroyed, that waits until the worker has finished.
  */
-import { type EngineError, WriteBatch } from "@reefkv/engine"
-import { isCorruption } from "@reefkv/engine/internal"
-import { epochOf, formatPeer, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import { type EngineError, isCorruption, WriteBatch } from "@reefkv/engine"
+import { epochOf, formatPeer, messageOf, type metapb, type RegionId, type raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, type Stream } from "effect"
-import type { Message, Ready, Snapshot } from "../../raft/index.ts"
+import type { Message } from "../../raft/message.ts"
+import type { Ready } from "../../raft/ready.ts"
+import type { Snapshot } from "../../raft/types.ts"
 import { fromEraft, toRaftMessage } from "../codec/messageCodec.ts"
 import { decodeSafePoints, encodeSafePoints } from "../codec/safePointCodec.ts"
 import type { SnapshotRefused } from "../contract/Router.ts"

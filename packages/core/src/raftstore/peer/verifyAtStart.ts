@@ -3,7 +3,7 @@
  * records come first. The check of the data then resumes where the previous run stopped (resumedCheck.ts of the engine package).
  */
 import type { ColumnFamily, EngineError } from "@reefkv/engine"
-import { resumedCheck, type VerifyOptions } from "@reefkv/engine/internal"
+import { resumedCheck, type VerifyOptions } from "@reefkv/engine"
 import { nextKey, type RegionId } from "@reefkv/wire"
 import { Effect } from "effect"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"

@@ -4,7 +4,7 @@
  */
 import { type KeyRange, type ReadView, WriteBatch } from "@reefkv/engine"
 import type { metapb, RegionId } from "@reefkv/wire"
-import type { ConfChangeV2, Entry } from "../../raft/index.ts"
+import type { ConfChangeV2, Entry } from "../../raft/types.ts"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { AdminDone } from "../contract/Router.ts"
 import { type Lineage, readLineage } from "../disk/lineage.ts"

@@ -10,7 +10,7 @@
  * writes exceed that bound, the attempt has failed, and the next one waits.
  */
 import type { PeerId, RegionId } from "@reefkv/wire"
-import { doubledMs } from "@reefkv/wire/internal"
+import { doubledMs } from "@reefkv/wire"
 import { slowTransferMs, type Transfer } from "../workers/snapshot/Transfer.ts"
 
 /**

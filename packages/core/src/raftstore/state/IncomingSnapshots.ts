@@ -23,7 +23,8 @@
  */
 import type { KeyRange } from "@reefkv/engine"
 import type { metapb, RegionId, StoreId } from "@reefkv/wire"
-import type { Ready, Snapshot } from "../../raft/index.ts"
+import type { Ready } from "../../raft/ready.ts"
+import type { Snapshot } from "../../raft/types.ts"
 import type { StoreConfig } from "../contract/StoreConfig.ts"
 import type { Lineage } from "../disk/lineage.ts"
 import type { ApplyState, Freeze } from "../disk/records.ts"

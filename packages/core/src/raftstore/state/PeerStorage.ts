@@ -19,7 +19,8 @@
  */
 import { EngineError, type GroupAppend, type RaftLogService } from "@reefkv/engine"
 import { decode, encode, eraftpb, type metapb, type PeerId, type RegionId, type StoreId } from "@reefkv/wire"
-import { type Entry, emptyBytes, entryBytes, type HardState, type Snapshot, type Storage } from "../../raft/index.ts"
+import type { Storage } from "../../raft/storage.ts"
+import { type Entry, emptyBytes, entryBytes, type HardState, type Snapshot } from "../../raft/types.ts"
 import { confStateOf } from "../codec/confState.ts"
 import type { ApplyState } from "../disk/records.ts"
 import { isFailedRead, isProvenDamage, isUnreadable } from "../disk/unreadable.ts"

@@ -9,12 +9,12 @@ import {
   compareBytes,
   compareEnds,
   equalBytes,
+  firstNotBelow,
   formatRegion,
   freezeRegion,
   type metapb,
   regionContains
 } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
 
 /** Removes empty keys and duplicates from a sorted list of keys. */
 export const distinctKeys = (keys: ReadonlyArray<Uint8Array>): ReadonlyArray<Uint8Array> =>

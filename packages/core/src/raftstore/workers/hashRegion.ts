@@ -5,7 +5,7 @@
  * the `raft` family, whose records differ between replicas. Source: tikv `consistency_check`.
  */
 
-import { crc32 } from "@reefkv/checksum"
+import { crc32 } from "@reefkv/base/checksum"
 import type { EngineError, ReadView } from "@reefkv/engine"
 import { encode, metapb, nextKey } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"

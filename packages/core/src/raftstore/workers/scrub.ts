@@ -5,7 +5,7 @@
  */
 
 import type { ColumnFamily, EngineError, EngineService, KeyRange, RaftLogService } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { verifyRows } from "@reefkv/engine"
 import { type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"

@@ -1,5 +1,5 @@
 import type { EngineError, EngineService } from "@reefkv/engine"
-import { type VerifyOptions, verifyRows } from "@reefkv/engine/internal"
+import { type VerifyOptions, verifyRows } from "@reefkv/engine"
 import { Effect } from "effect"
 
 /**

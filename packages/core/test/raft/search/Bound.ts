@@ -1,4 +1,4 @@
-import type { Message } from "../../../src/raft/index.ts"
+import type { Message } from "../../../src/raft/message.ts"
 
 /** The limits of one search. Deliveries of messages and the ticks of followers and candidates are never limited. */
 export interface Bound {

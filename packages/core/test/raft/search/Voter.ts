@@ -1,5 +1,8 @@
 /** One voter of the search: a real `RawNode`, its disk, and the history that the rules need. */
-import { type Config, type Entry, type Message, RawNode } from "../../../src/raft/index.ts"
+
+import type { Message } from "../../../src/raft/message.ts"
+import { RawNode } from "../../../src/raft/rawNode.ts"
+import type { Config, Entry } from "../../../src/raft/types.ts"
 import { confStateOf, MemoryStorage } from "../support/MemoryStorage.ts"
 
 export const voterIds: ReadonlyArray<number> = [1, 2, 3]

@@ -2,7 +2,7 @@
  * The states of single voters and the moves between them, computed on demand. A voter's reaction depends only on its
  * state and the input, so Raft runs once for each such pair, however many states of the group contain it.
  */
-import { type Message, MessageType } from "../../../src/raft/index.ts"
+import { type Message, MessageType } from "../../../src/raft/message.ts"
 import type { Bound, Budget } from "./Bound.ts"
 import { copyOf, fingerprintOf } from "./objectGraph.ts"
 import { type Facts, factsOf } from "./rules.ts"

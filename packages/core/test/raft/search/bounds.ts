@@ -1,5 +1,5 @@
 /** The bounds that CI and the hunt search. Voters 2 and 3 of a settled group are alike, so transfers choose voter 2. */
-import { type Message, MessageType } from "../../../src/raft/index.ts"
+import { type Message, MessageType } from "../../../src/raft/message.ts"
 import type { Bound } from "./Bound.ts"
 
 const everyone = [1, 2, 3]

@@ -1,5 +1,5 @@
 /** Bugs that the search must find, each with a bound of CI that finds it. */
-import type { Patch } from "../../../../sim/src/mutants/Mutant.ts"
+import type { Patch } from "../../../../../tests/sim/src/mutants/Mutant.ts"
 import type { smallBounds } from "./bounds.ts"
 
 export interface PlantedBug extends Patch {

@@ -1,5 +1,5 @@
 /** The safety rules that every state of the group must keep. */
-import type { Entry } from "../../../src/raft/index.ts"
+import type { Entry } from "../../../src/raft/types.ts"
 import type { Voter } from "./Voter.ts"
 
 /** What the rules need to know of one voter. */

@@ -1,5 +1,5 @@
 /** Turns the sendings that lead to a violation into single steps, with the fewest steps for each voter. */
-import { isCampaignTransfer, type Message, messageTypeNames } from "../../../src/raft/index.ts"
+import { isCampaignTransfer, type Message, messageTypeNames } from "../../../src/raft/message.ts"
 import { decodeRound } from "../../../src/raft/readOnly.ts"
 import { movesAfter, type Position, stateAt } from "./Position.ts"
 import type { Sending } from "./Reach.ts"

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect, type Scope } from "effect"
 import { TestClock } from "effect/testing"
-import type { WriteCommand } from "../../../src/index.ts"
+import type { WriteCommand } from "../../../src/raftstore/contract/Router.ts"
 import { answerOf, localScheduler, type OneStore, put, startOneStore } from "../support/oneStore.ts"
 import { bytes } from "../support/values.ts"
 

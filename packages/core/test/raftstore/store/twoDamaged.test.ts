@@ -1,7 +1,6 @@
 /** Replicas that vote in spite of damaged rows. The scenarios `two-damaged` cover their replacement. */
 import { expect, test } from "bun:test"
-import { damagedRow, WriteBatch } from "@reefkv/engine"
-import { damagedRange } from "@reefkv/engine/internal"
+import { damagedRange, damagedRow, WriteBatch } from "@reefkv/engine"
 import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { eraftpb } from "@reefkv/wire"
 import { Effect } from "effect"

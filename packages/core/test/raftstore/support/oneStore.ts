@@ -1,6 +1,6 @@
 /**
  * One store on a memory disk, put together as an app would, with the real scheduler in process and no other store: for
- * tests that need no cluster (clusters run in packages/sim). Its region has one voter, so it leads and commits alone. Time
+ * tests that need no cluster (clusters run in tests/sim). Its region has one voter, so it leads and commits alone. Time
  * is the test clock's, which `until` moves.
  */
 import { Engine, type EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
@@ -9,27 +9,21 @@ import { makeLocalClient, makeScheduler } from "@reefkv/scheduler"
 import { metapb, type raft_serverpb } from "@reefkv/wire"
 import { Clock, Context, Effect, Exit, Fiber, Layer, Random, Scope } from "effect"
 import { TestClock } from "effect/testing"
+import type { RegionError } from "../../../src/raftstore/contract/RegionError.ts"
 import {
   type AdminDone,
   type AdminRequest,
-  defaultStoreConfig,
-  layerRouter,
-  layerStore,
-  type RegionError,
   type RequestHeader,
   Router,
   type RouterService,
-  SchedulerClient,
-  type SchedulerClientService,
-  Store,
-  type StoreConfig,
-  type StoreEvent,
-  StoreEvents,
-  StoreHandle,
-  Transport,
-  type TransportService,
   type WriteCommand
-} from "../../../src/index.ts"
+} from "../../../src/raftstore/contract/Router.ts"
+import { SchedulerClient, type SchedulerClientService } from "../../../src/raftstore/contract/SchedulerClient.ts"
+import { defaultStoreConfig, type StoreConfig } from "../../../src/raftstore/contract/StoreConfig.ts"
+import { type StoreEvent, StoreEvents } from "../../../src/raftstore/contract/StoreEvent.ts"
+import { Transport, type TransportService } from "../../../src/raftstore/contract/Transport.ts"
+import { layerRouter, StoreHandle } from "../../../src/raftstore/loop/routerLive.ts"
+import { layerStore, Store } from "../../../src/raftstore/loop/Store.ts"
 import type { StoreState } from "../../../src/raftstore/state/StoreState.ts"
 import { bytes } from "./values.ts"
 

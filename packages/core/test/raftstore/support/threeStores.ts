@@ -4,7 +4,7 @@
  */
 import { metapb, type raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
-import { TransportError, type TransportService } from "../../../src/index.ts"
+import { TransportError, type TransportService } from "../../../src/raftstore/contract/Transport.ts"
 import { localSchedulerWith, type OneStore, type OneStoreOptions, startOneStore } from "./oneStore.ts"
 
 type Message = raft_serverpb.RaftMessage

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import { makeMemoryRaftLog } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import * as fc from "fast-check"
-import { type Entry, EntryKind } from "../../../src/raft/index.ts"
+import { type Entry, EntryKind } from "../../../src/raft/types.ts"
 import { type ApplyState, initialApplyState, nothingApplied } from "../../../src/raftstore/disk/records.ts"
 import {
   decodeHardState,

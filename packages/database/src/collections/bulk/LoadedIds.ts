@@ -6,8 +6,8 @@
  * Invariant: a written row's id is never generated later, however the load ends. The id is either covered by a reserved
  * block, or recorded by the transaction that writes the row.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import { unpackKey } from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
+import { unpackKey } from "../../format/key.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
 import { keepIds, lockIds, lockLastId, nextId, recordId, reserveIds } from "../keys/serialIds.ts"

@@ -2,10 +2,11 @@
  * Checks a call of `copyFrom`, and gives it its place among the other calls. The code that copies is imported on
  * demand, because most programs never call it.
  */
-import { checkOptions } from "@reefkv/client/internal"
-import { rowsOf, shown } from "@reefkv/format"
+import { checkOptions } from "@reefkv/client"
 import { onDemand } from "../../calls/onDemand.ts"
 import { errorIn } from "../../errors/errors.ts"
+import { rowsOf } from "../../format/layout.ts"
+import { shown } from "../../format/shown.ts"
 import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
 import { type CopySource, copySource } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"

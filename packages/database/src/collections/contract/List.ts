@@ -1,5 +1,5 @@
 /** The types of lists, and of their options. */
-import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { KeyPart, PrefixOf } from "../../format/key.ts"
 import type { Given } from "./arguments.ts"
 import type { Aggregates, FieldOrFunction, Group, GroupOptions, Sortable } from "./reports.ts"
 

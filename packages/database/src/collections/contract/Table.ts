@@ -1,6 +1,6 @@
 /** What a program can do with the rows of a collection: in a transaction, in a snapshot, or directly. */
-import type { SignalOptions } from "@reefkv/client/facade"
-import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { SignalOptions } from "@reefkv/client"
+import type { KeyPart, PrefixOf } from "../../format/key.ts"
 import type { Duration } from "../../time/duration.ts"
 import type { IndexName, NullIn, ValueAt } from "../definitions/IndexOn.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"

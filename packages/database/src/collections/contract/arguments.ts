@@ -1,5 +1,5 @@
 /** The types of the keys and values that a program passes to a call. They can be read-only. */
-import type { KeyPart, PrefixOf } from "@reefkv/format"
+import type { KeyPart, PrefixOf } from "../../format/key.ts"
 
 type Opaque = Date | RegExp | Error | ArrayBuffer | ArrayBufferView | ((...args: never) => unknown)
 

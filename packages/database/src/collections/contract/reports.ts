@@ -1,5 +1,5 @@
 /** The types of sorting, sums, groups and joins. */
-import type { KeyPart } from "@reefkv/format"
+import type { KeyPart } from "../../format/key.ts"
 import type { PathOfType, ValueAt } from "../definitions/IndexOn.ts"
 
 /** A value that has an order. Null and undefined come first, then bytes, strings, bigints, numbers and dates, and booleans. */

@@ -1,5 +1,6 @@
 /** The types of the fields and paths that an index can name. */
-import type { IndexWithOptions, KeyPart } from "@reefkv/format/internal"
+import type { IndexWithOptions } from "../../format/indexPaths.ts"
+import type { KeyPart } from "../../format/key.ts"
 
 type Ordered = KeyPart | Date | null | undefined
 

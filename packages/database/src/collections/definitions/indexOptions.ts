@@ -1,4 +1,6 @@
 /** Checks the options `unique` and `index` of a collection. */
+
+import { errorIn } from "../../errors/errors.ts"
 import {
   eachElement,
   hasElements,
@@ -7,10 +9,9 @@ import {
   pathOf,
   pathsOfIndex,
   plainNameOf,
-  shown,
   stepsOf
-} from "@reefkv/format/internal"
-import { errorIn } from "../../errors/errors.ts"
+} from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { partOf } from "../../schemas/libraries.ts"
 import { outputOfField, outputPartOf, type Schema } from "../../schemas/parts.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"

@@ -1,7 +1,9 @@
 /** Implements the options `keyFields` and `generate`, with which a row's key comes from fields of its value. */
-import { type KeyPart, problemOf, shown } from "@reefkv/format"
+
 import { equalBytes } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import { type KeyPart, problemOf } from "../../format/key.ts"
+import { shown } from "../../format/shown.ts"
 import { orElse } from "../../schemas/compare.ts"
 
 type Key = ReadonlyArray<KeyPart>

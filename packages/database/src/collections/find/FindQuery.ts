@@ -1,6 +1,7 @@
 /** The query of a `find`: its sources, its cursors, and the finder that reads its rows in one view. */
-import { join, sharedRowsOf } from "@reefkv/format/internal"
+
 import { meterOf } from "../../calls/CallMeter.ts"
+import { join, sharedRowsOf } from "../../format/layout.ts"
 import { keyReadsOf } from "../../store/read.ts"
 import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

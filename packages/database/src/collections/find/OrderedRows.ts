@@ -3,7 +3,7 @@
  * that is already in that order, or from a sort. The position of the last row is kept, so that a sort can continue
  * where a walk has stopped, and vice versa.
  */
-import { join, type Range, tuplesWith } from "@reefkv/format/internal"
+import { join, type Range, tuplesWith } from "../../format/layout.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import { rangeAfter, within } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"

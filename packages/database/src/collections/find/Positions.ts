@@ -1,5 +1,9 @@
 /** Computes the positions of a walk's rows in the query's sort order, and maps positions to keys of the source. */
-import { decodeValue, fieldOf, join, type Range, sharedRowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
+
+import { fieldOf } from "../../format/indexPaths.ts"
+import { unpackKey } from "../../format/key.ts"
+import { join, type Range, sharedRowsOf, tuplesWith } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import { within } from "../keys/cursors.ts"
 import type { Keyed, Listed } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"

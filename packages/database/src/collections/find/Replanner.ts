@@ -2,8 +2,9 @@
  * Decides whether a `find` in a transaction or a live query switches from its first plan to another plan. The decision
  * uses size estimates and the change that has invalidated the previous run (calls/RerunPlans.ts).
  */
-import { isFoldedAt } from "@reefkv/format/internal"
+
 import type { PlanChoice } from "../../calls/RerunPlans.ts"
+import { isFoldedAt } from "../../format/indexPaths.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"

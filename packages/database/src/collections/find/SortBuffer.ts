@@ -2,8 +2,9 @@
  * Sorts the rows of a total, that is, of an aggregate over all matching rows. Unlike `FirstRows`, this buffer drops no
  * row, so a total that exceeds the sort limits can continue unsorted.
  */
-import type { Row } from "@reefkv/format"
+
 import { CollectionError } from "../../errors/errors.ts"
+import type { Row } from "../../format/layout.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
 import { smallReadMax } from "../../store/read.ts"
 import { readRows } from "../../store/storedRows.ts"

@@ -2,7 +2,7 @@
  * A source describes how the primary key or an index can serve a `find`. It has a single value for each of the first
  * fields, followed by a list of values or a range for one more field.
  */
-import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "@reefkv/format/internal"
+import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "../../format/indexPaths.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.ts"

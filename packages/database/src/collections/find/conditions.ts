@@ -1,6 +1,9 @@
 /** Checks the conditions of a `find`, and tests rows against them. */
-import { kindOf, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
+
 import { errorIn } from "../../errors/errors.ts"
+import { kindOf } from "../../format/Copier.ts"
+import { stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

@@ -1,5 +1,6 @@
 /** Describes the plan of a `find`, and names the index that it lacks. */
-import { hasElements, isFoldedAt, shown } from "@reefkv/format/internal"
+import { hasElements, isFoldedAt } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"

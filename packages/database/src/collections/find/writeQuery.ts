@@ -2,9 +2,10 @@
  * Adapts a `find` to the writes of a list. A write gets the rows in the query's order, and tests a changed row against
  * all conditions. So neither the rows that it changes nor its refusals depend on the plan.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { hasElements, sharedRowsOf, tuplesWith } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
+import { hasElements } from "../../format/indexPaths.ts"
+import { sharedRowsOf, tuplesWith } from "../../format/layout.ts"
 import { type Bound, checkBoundType } from "../lists/checkBounds.ts"
 import { unlimited } from "../lists/selectRows.ts"
 import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"

@@ -3,8 +3,11 @@
  * returns each row once, at the row's lowest sort key within the searched range. That position depends only on the row
  * and the range, so all pages of a list agree on it, in both directions.
  */
-import { decodeValue, type Index, type Range, type Row, sortKeysOf } from "@reefkv/format/internal"
+
 import { mapKey } from "@reefkv/wire"
+import { type Index, sortKeysOf } from "../../format/indexEntries.ts"
+import type { Range, Row } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 
 /** The most rows whose lowest sort key a search remembers, so that it need not read them again. */
 const rememberedMax = 8_192

@@ -1,7 +1,7 @@
 /** Adds the position of the offending input to the error of a call that takes many rows. */
 
-import type { KeyPart } from "@reefkv/format"
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import type { KeyPart } from "../../format/key.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { packedKey } from "./rowKeys.ts"
 

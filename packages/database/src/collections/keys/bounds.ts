@@ -2,7 +2,7 @@
  * Converts the bounds of a query to a range of row keys or index entries. `list`, `listBy` and `find` share these rules:
  * `from` is inclusive, `to` is exclusive, and a range with `to` has no nulls unless `from` names null.
  */
-import { type Range, tuplesWith } from "@reefkv/format"
+import { type Range, tuplesWith } from "../../format/layout.ts"
 import { within } from "./cursors.ts"
 
 /** Values for the first parts of a key, or for the first fields of an index. */

@@ -6,8 +6,9 @@
  * The cursors of release 0.4 have no mark. The bits of the mark are written as `.` and `~`, which a base64 decoder
  * skips and which need no escaping in a URL. Release 0.4 can therefore read the current cursors too.
  */
-import { join, keyBytesMax, type Range, restOf } from "@reefkv/format"
+
 import { errorIn } from "../../errors/errors.ts"
+import { join, keyBytesMax, type Range, restOf } from "../../format/layout.ts"
 
 export interface Scope {
   readonly kind: "keys" | "index" | "any" | "sorted"

@@ -4,18 +4,11 @@
  * A running `load` stores the end of its reserved block there, as a bigint. Every other writer stores a number, so the
  * load can tell whether an id of the block may have been used. All releases read both types.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import {
-  decodeValue,
-  encodeValue,
-  join,
-  packKey,
-  rowsOf,
-  serialKey,
-  tuplesWith,
-  unpackKey
-} from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
 import { CollectionError } from "../../errors/errors.ts"
+import { packKey, unpackKey } from "../../format/key.ts"
+import { join, rowsOf, serialKey, tuplesWith } from "../../format/layout.ts"
+import { decodeValue, encodeValue } from "../../format/values.ts"
 
 export interface StoredIds {
   readonly lastId: number

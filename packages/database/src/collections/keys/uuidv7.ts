@@ -3,7 +3,7 @@
  * because a library would keep its counter in a module variable, which all processes and runs of `simulate` would
  * share.
  */
-import { type LocalProcess, localProcess } from "@reefkv/client/internal"
+import { type LocalProcess, localProcess } from "@reefkv/client"
 
 /**
  * The exclusive limit of the counter. The counter occupies the 12 bits after the version and the 14 bits after the

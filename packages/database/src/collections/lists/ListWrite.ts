@@ -4,11 +4,10 @@
  * later write start, that write tests its own rows against the list. It waits only if the list contains one of those
  * rows.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import type { Claim, Space, Start, WriteQueue } from "@reefkv/client/internal"
-import { decodeRow, join, type Range } from "@reefkv/format"
+import type { Claim, KvSnapshot, Space, Start, WriteQueue } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError, KvError } from "../../errors/errors.ts"
+import { decodeRow, join, type Range } from "../../format/layout.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"

@@ -2,10 +2,13 @@
  * Checks the bounds of a list before its rows are changed. A bound is refused if it would select other rows than the
  * program probably intends, for example because it has the wrong type.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { decodeValue, entryStart, stepsOf, tuplesWith, valuesAt } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import { isBytes } from "@reefkv/wire"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
+import { entryStart } from "../../format/indexEntries.ts"
+import { stepsOf, valuesAt } from "../../format/indexPaths.ts"
+import { tuplesWith } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"

@@ -3,7 +3,7 @@
  * rows that sort first. It then reads those rows again in the same view. A serializable transaction or a live query
  * therefore depends on the whole range.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
 import { smallReadMax } from "../../store/read.ts"

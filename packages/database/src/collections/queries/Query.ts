@@ -2,8 +2,9 @@
  * The query interface that `list`, `find`, `by`, `listBy` and `byAny` share. listOf.ts builds a list from a query, and
  * changeList.ts builds the writes of that list.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import type { KeyPart, Range, Row } from "@reefkv/format"
+import type { KvSnapshot } from "@reefkv/client"
+import type { KeyPart } from "../../format/key.ts"
+import type { Range, Row } from "../../format/layout.ts"
 import type { Scope } from "../keys/cursors.ts"
 import type { Search } from "./Search.ts"
 

@@ -1,5 +1,5 @@
 /** A search by an index, with its arguments checked. */
-import type { Range } from "@reefkv/format"
+import type { Range } from "../../format/layout.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Ranges } from "../keys/bounds.ts"
 

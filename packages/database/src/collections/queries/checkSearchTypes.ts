@@ -2,9 +2,10 @@
  * Refuses a search value or bound whose type the schema rules out for its field. An index sorts by type first, so such
  * a search would match all rows or none.
  */
-import { fieldsOfIndex, plainNameOf, stepsOf } from "@reefkv/format/internal"
+
 import { isBytes } from "@reefkv/wire"
 import { errorIn } from "../../errors/errors.ts"
+import { fieldsOfIndex, plainNameOf, stepsOf } from "../../format/indexPaths.ts"
 import { basicTypesAt } from "../../schemas/basicTypesAt.ts"
 import type { BasicType } from "../../schemas/Output.ts"
 import { memoized, type Schema } from "../../schemas/Part.ts"

@@ -2,11 +2,13 @@
  * The query of `byAny`. The index entries of each value are in the order of their row keys, so the query merges the
  * entries of all values. Its sort keys are the row keys.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { indexOf, join, plainNameOf, restOf, sharedRowsOf, sortKeysOf, tuplesWith } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
 import { errorIn } from "../../errors/errors.ts"
+import { sortKeysOf } from "../../format/indexEntries.ts"
+import { plainNameOf } from "../../format/indexPaths.ts"
+import { indexOf, join, restOf, sharedRowsOf, tuplesWith } from "../../format/layout.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { smallReadMax, storable } from "../../store/read.ts"
 import { readRows, scanRows } from "../../store/storedRows.ts"

@@ -1,6 +1,7 @@
 /** The query of `list`. */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { join, type KeyPart, type Range, sharedRowsOf } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
+import type { KeyPart } from "../../format/key.ts"
+import { join, type Range, sharedRowsOf } from "../../format/layout.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

@@ -3,18 +3,11 @@
  * is read. See gaps.ts in `@reefkv/format`.
  */
 
-import type { KvSnapshot } from "@reefkv/client/facade"
-import {
-  entryStart,
-  gapsOf,
-  indexOf,
-  join,
-  optionsOfIndex,
-  type Range,
-  rowsOf,
-  tuplesWith
-} from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
+import { entryStart } from "../../format/indexEntries.ts"
+import { optionsOfIndex } from "../../format/indexPaths.ts"
+import { gapsOf, indexOf, join, type Range, rowsOf, tuplesWith } from "../../format/layout.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { rowIn } from "../../store/storedRows.ts"

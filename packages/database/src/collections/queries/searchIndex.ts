@@ -4,27 +4,16 @@
  * key. Ranges and cursors are expressed in sort keys.
  */
 
-import type { Entry, KvSnapshot } from "@reefkv/client/facade"
-import { localProcess } from "@reefkv/client/internal"
-import {
-  decodeRow,
-  fieldCountOf,
-  indexOf,
-  isLiteralInShape,
-  join,
-  keyBytesMax,
-  optionsOfIndex,
-  pathsOfIndex,
-  type Range,
-  restOf,
-  rowsOf,
-  tupleLength,
-  tuplesWith
-} from "@reefkv/format/internal"
-import { equalBytes, partOfBytes } from "@reefkv/wire"
-import { copyInto, type PairPage, slabCopy, slabJoin, viewOf } from "@reefkv/wire/internal"
+import type { Entry, KvSnapshot } from "@reefkv/client"
+import { localProcess } from "@reefkv/client"
+import { copyInto, equalBytes, type PairPage, partOfBytes, slabCopy, slabJoin, viewOf } from "@reefkv/wire"
 import { onRowsRead } from "../../calls/CallMeter.ts"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
+import { fieldCountOf } from "../../format/indexEntries.ts"
+import { optionsOfIndex, pathsOfIndex } from "../../format/indexPaths.ts"
+import { tupleLength } from "../../format/key.ts"
+import { decodeRow, indexOf, join, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../../format/layout.ts"
+import { isLiteralInShape } from "../../format/pathsInShape.ts"
 import { andThen } from "../../schemas/Part.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { read, storable, tryReadIndex } from "../../store/read.ts"

@@ -1,6 +1,9 @@
 /** Checks the arguments of a search by an index. */
-import { entryStart, fieldCountOf, optionsOfIndex, plainNameOf, shown } from "@reefkv/format/internal"
+
 import { errorIn } from "../../errors/errors.ts"
+import { entryStart, fieldCountOf } from "../../format/indexEntries.ts"
+import { optionsOfIndex, plainNameOf } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { memoized } from "../../schemas/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, indexing, nameOf } from "../definitions/indexEntries.ts"

@@ -1,7 +1,7 @@
 /** Skips and lists row keys or index entries, without reading the rows. countKeys.ts finds the keys of expired rows. */
-import type { Entry } from "@reefkv/client/facade"
-import type { Range } from "@reefkv/format"
+import type { Entry } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
+import type { Range } from "../../format/layout.ts"
 import { entryPages, storable } from "../../store/read.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { type CountReader, directFor, expiredKeys, type KeysToCount } from "./countKeys.ts"

@@ -7,20 +7,12 @@
  * commits first adds a key to that read, so the delete runs again. A child that commits later finds its parent gone
  * (checkParents.ts). The child's writer takes no part in the choice of the reads, so it can be of any release.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import {
-  describeKey,
-  indexOf,
-  join,
-  type Range,
-  restOf,
-  rowKeyOf,
-  sharedRowsOf,
-  tuplesWith,
-  unpackKey
-} from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
 import { compareBytes, mapKey } from "@reefkv/wire"
 import { CollectionError, errorIn, explainMissingRight, isOutsideRights } from "../../errors/errors.ts"
+import { unpackKey } from "../../format/key.ts"
+import { indexOf, join, type Range, restOf, rowKeyOf, sharedRowsOf, tuplesWith } from "../../format/layout.ts"
+import { describeKey } from "../../format/shown.ts"
 import { type Reader, read, smallReadMax, storable } from "../../store/read.ts"
 import { rowIn } from "../../store/storedRows.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"

@@ -2,9 +2,10 @@
  * Checks that the parents of new or changed rows exist. The commit depends only on the existence of each parent, so a
  * concurrent update of a parent causes no conflict.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import { describeKey, type KeyPart, problemOf, shown, unpackKey } from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
 import { CollectionError, explainMissingRight } from "../../errors/errors.ts"
+import { type KeyPart, problemOf, unpackKey } from "../../format/key.ts"
+import { describeKey, shown } from "../../format/shown.ts"
 import { type Reader, read, smallReadMax } from "../../store/read.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import { errorFieldOf, shownFields, shownReference } from "../definitions/references.ts"

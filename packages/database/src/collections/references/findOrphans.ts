@@ -1,6 +1,7 @@
 /** Lists the rows whose parent is missing. This needs only the collection's stored shape, and not its definition. */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { type KeyPart, rowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
+import { type KeyPart, unpackKey } from "../../format/key.ts"
+import { rowsOf, tuplesWith } from "../../format/layout.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { held, scanRows } from "../../store/storedRows.ts"
 import { readShape } from "../shapes/storedShape.ts"

@@ -1,16 +1,8 @@
 /** Extracts the references to parent rows from a stored row. */
-import {
-  decodeRow,
-  decodeValue,
-  type KeyPart,
-  keyBytesMax,
-  packKey,
-  problemOf,
-  type Row,
-  rowKeyOf,
-  sharedRowsOf,
-  unpackKey
-} from "@reefkv/format/internal"
+
+import { type KeyPart, packKey, problemOf, unpackKey } from "../../format/key.ts"
+import { decodeRow, keyBytesMax, type Row, rowKeyOf, sharedRowsOf } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import type { StoredReference } from "../definitions/references.ts"
 import { valuesOf } from "../shapes/indexDefaults.ts"
 

@@ -1,7 +1,8 @@
 /** Implements `groupBy` of a list. It keeps only the fields and the running aggregates of each group, and no rows. */
-import { checkOptions } from "@reefkv/client/internal"
-import { kindOf, shown } from "@reefkv/format"
+import { checkOptions } from "@reefkv/client"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
+import { kindOf } from "../../format/Copier.ts"
+import { shown } from "../../format/shown.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

@@ -1,7 +1,9 @@
 /** Implements `join` of a table. */
-import { checkOptions } from "@reefkv/client/internal"
-import { fieldOf, type KeyPart, problemOf, shown } from "@reefkv/format/internal"
+import { checkOptions } from "@reefkv/client"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
+import { fieldOf } from "../../format/indexPaths.ts"
+import { type KeyPart, problemOf } from "../../format/key.ts"
+import { shown } from "../../format/shown.ts"
 import { isFields } from "../../schemas/withDefaults.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

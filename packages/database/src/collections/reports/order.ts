@@ -1,6 +1,9 @@
 /** Compares values in memory, with the same order and equality as an index. */
-import { foldCase, type KeyPart, kindOf, problemOf } from "@reefkv/format/internal"
+
 import { isBytes } from "@reefkv/wire"
+import { kindOf } from "../../format/Copier.ts"
+import { foldCase } from "../../format/foldCase.ts"
+import { type KeyPart, problemOf } from "../../format/key.ts"
 
 /** The comparable form of a value. A date becomes its milliseconds, and a missing value becomes null. */
 export type Part = KeyPart | null

@@ -1,5 +1,6 @@
 /** The paths that name one value of a row, such as `price.cents`. */
-import { hasElements, shown, stepsOf, Unindexable, valuesAt } from "@reefkv/format/internal"
+import { hasElements, stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { orElse } from "../../schemas/compare.ts"
 import type { Outputs } from "../../schemas/Output.ts"
 import type { Schema } from "../../schemas/Part.ts"

@@ -1,6 +1,8 @@
 /** The cursors of sorted lists. Their sort key is a tuple: the type and the value of each term, and then the row's packed key. */
-import { join, type KeyPart, packKey, rowsOf, unpackKey } from "@reefkv/format"
+
 import { equalBytes, isBytes } from "@reefkv/wire"
+import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"
+import { join, rowsOf } from "../../format/layout.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"
 import { isKeyOf } from "../keys/rowKeys.ts"

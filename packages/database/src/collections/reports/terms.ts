@@ -1,7 +1,7 @@
 /** The option `sort` of a list or of a grouping. */
-import { checkOptions } from "@reefkv/client/internal"
-import { shown } from "@reefkv/format"
+import { checkOptions } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
+import { shown } from "../../format/shown.ts"
 import type { Schema } from "../../schemas/Part.ts"
 import { type Column, columnOf } from "./columns.ts"
 import { compareParts, type Part } from "./order.ts"

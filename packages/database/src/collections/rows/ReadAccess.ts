@@ -2,7 +2,7 @@
  * Gives a table access to the data that it reads. A call that needs several requests makes them all on one unchanging
  * view.
  */
-import type { KvSnapshot } from "@reefkv/client/facade"
+import type { KvSnapshot } from "@reefkv/client"
 import { attachMeter, type CallMeter, startingMeter } from "../../calls/CallMeter.ts"
 import type { CallOrder } from "../../calls/CallOrder.ts"
 import type { RerunPlans } from "../../calls/RerunPlans.ts"

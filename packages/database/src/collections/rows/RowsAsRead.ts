@@ -1,8 +1,9 @@
 /** Computes the index entries that rows would have if they were stored as the definition reads them. */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import { join, type Range, type Row, rowsOf, tuplesWith, unpackKey } from "@reefkv/format/internal"
+import type { StoreTransaction } from "@reefkv/client"
 import { equalBytes, mapKey, partOfBytes } from "@reefkv/wire"
 import { CollectionError } from "../../errors/errors.ts"
+import { unpackKey } from "../../format/key.ts"
+import { join, type Range, type Row, rowsOf, tuplesWith } from "../../format/layout.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { hasExpired, viewPage } from "../../store/storedRows.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

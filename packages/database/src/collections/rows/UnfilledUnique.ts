@@ -6,11 +6,12 @@
  * If the stored rows do not fit the index, such a write is refused, unless it corrects one of those rows. A correction
  * is checked against all rows, as the definition reads them.
  */
-import { hold } from "@reefkv/client"
-import type { StoreTransaction } from "@reefkv/client/facade"
-import { defaultTimeoutMs, outsideTransaction } from "@reefkv/client/internal"
-import { join, plainNameOf, type Row } from "@reefkv/format/internal"
+
+import type { StoreTransaction } from "@reefkv/client"
+import { defaultTimeoutMs, hold, outsideTransaction } from "@reefkv/client"
 import { CollectionError, KvError } from "../../errors/errors.ts"
+import { plainNameOf } from "../../format/indexPaths.ts"
+import { join, type Row } from "../../format/layout.ts"
 import { hasExpired } from "../../store/storedRows.ts"
 import type { Clock } from "../../time/Clock.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"

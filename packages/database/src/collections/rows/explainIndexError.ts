@@ -1,6 +1,8 @@
 /** Explains an error that comes from a stored index which the caller's definition does not have. */
-import { plainNameOf, shown } from "@reefkv/format/internal"
+
 import { CollectionError } from "../../errors/errors.ts"
+import { plainNameOf } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 

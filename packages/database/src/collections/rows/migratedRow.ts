@@ -2,7 +2,11 @@
  * Checks the result of a row's migrations before that result is stored. Storing it overwrites the only copy of the
  * original, so a faulty migration could not be corrected afterwards.
  */
-import { decodeValue, eachElement, join, type Row, rowsOf, stepsOf, unpackKey } from "@reefkv/format/internal"
+
+import { eachElement, stepsOf } from "../../format/indexPaths.ts"
+import { unpackKey } from "../../format/key.ts"
+import { join, type Row, rowsOf } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { deepCopyOf } from "../../schemas/copies.ts"
 import { differenceOf } from "../../schemas/differenceOf.ts"

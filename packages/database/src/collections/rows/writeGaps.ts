@@ -2,19 +2,13 @@
  * Handles gaps when a row is written. A gap is an indexed field that the stored row lacks, but for which some version
  * of the program has a default.
  */
-import {
-  addConstant,
-  type DefaultedField,
-  decodeValue,
-  gapsOf,
-  join,
-  lacksField,
-  pathOf,
-  type Row,
-  rowsOf,
-  unpackKey
-} from "@reefkv/format/internal"
+
 import { CollectionError } from "../../errors/errors.ts"
+import { addConstant, type DefaultedField, lacksField } from "../../format/gaps.ts"
+import { pathOf } from "../../format/indexPaths.ts"
+import { unpackKey } from "../../format/key.ts"
+import { gapsOf, join, type Row, rowsOf } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import { isEqual } from "../../schemas/compare.ts"
 import { encoded } from "../../schemas/validated.ts"
 import type { Added } from "../../schemas/withDefaults.ts"

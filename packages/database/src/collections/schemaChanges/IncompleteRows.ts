@@ -1,6 +1,8 @@
 /** Collects the rows without a required field, for the result of `checkIndexes`. */
-import { type IndexReport, type KeyPart, unpackKey } from "@reefkv/format/internal"
+
 import { compareBytes } from "@reefkv/wire"
+import type { IndexReport } from "../../format/check/IndexReport.ts"
+import { type KeyPart, unpackKey } from "../../format/key.ts"
 import { lacksAnyOf, requiredFieldsOf } from "../../schemas/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 

@@ -2,8 +2,10 @@
  * Checks, without writing, that the rows would fit the indexes in another schema version. An upgrade or downgrade runs
  * this check first, because it would otherwise fail halfway at a row that does not fit.
  */
-import { type Row, unpackKey } from "@reefkv/format"
+
 import { mapKey } from "@reefkv/wire"
+import { unpackKey } from "../../format/key.ts"
+import type { Row } from "../../format/layout.ts"
 import { entriesOf, type Index } from "../definitions/indexEntries.ts"
 import { findRow, takenError } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/fitShape.ts"

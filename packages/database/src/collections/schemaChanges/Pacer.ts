@@ -3,7 +3,7 @@
  * While the program makes calls, a pause follows each step, so that most calls do not overlap with a step. A pause is
  * at most twice as long as its step, so the work cannot starve. Pauses affect only speed, and never results.
  */
-import type { Store } from "@reefkv/client/facade"
+import type { Store } from "@reefkv/client"
 import { programCalls } from "../../calls/programCalls.ts"
 import type { ShapeWork } from "./ShapeWork.ts"
 

@@ -1,5 +1,5 @@
 /** Counts the rows that the schema changes of one database have rewritten, for `rowsChanged` of their errors. */
-import type { Store, StoreTransaction } from "@reefkv/client/facade"
+import type { Store, StoreTransaction } from "@reefkv/client"
 import { afterRewrites } from "../../calls/rowsChanged.ts"
 
 /**

@@ -2,9 +2,9 @@
  * The context that all steps of a schema change share. A shape is the stored description of a collection, which
  * programs cache under a lease.
  */
-import type { Store } from "@reefkv/client/facade"
-import { later, msOf } from "@reefkv/format/internal"
+import type { Store } from "@reefkv/client"
 import type { Lifetime } from "../../background/Background.ts"
+import { later, msOf } from "../../format/timestamps.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export interface ShapeWork extends Lifetime {

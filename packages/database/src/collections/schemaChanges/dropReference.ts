@@ -1,6 +1,8 @@
 /** Removes a reference from the shapes of the child and the parent. */
-import { type FieldNames, shown } from "@reefkv/format/internal"
+
 import { errorIn } from "../../errors/errors.ts"
+import type { FieldNames } from "../../format/indexPaths.ts"
+import { shown } from "../../format/shown.ts"
 import { hasFields, isSameReference, shownReference } from "../definitions/references.ts"
 import type { AnyCollection } from "../shapes/fitShape.ts"
 import { readShape, writeShape } from "../shapes/storedShape.ts"

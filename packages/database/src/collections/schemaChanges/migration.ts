@@ -1,8 +1,8 @@
 /** Lets the compiler check a migration against the schemas before and after it. */
-import { checkSurplus } from "@reefkv/client/internal"
-import { shown } from "@reefkv/format"
+import { checkSurplus } from "@reefkv/client"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { errorIn } from "../../errors/errors.ts"
+import { shown } from "../../format/shown.ts"
 import type { Given } from "../contract/arguments.ts"
 
 type NameIn<Value> = Value extends unknown ? keyof Value : never

@@ -2,7 +2,7 @@
  * Removes indexes: moves each backwards through the index states of shapes.ts, and deletes its entries. Each step can
  * be repeated after an interruption.
  */
-import { indexOf, type Range, restOf, tuplesWith } from "@reefkv/format"
+import { indexOf, type Range, restOf, tuplesWith } from "../../format/layout.ts"
 import {
   changeShape,
   type IndexKind,

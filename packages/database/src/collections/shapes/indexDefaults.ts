@@ -3,15 +3,9 @@
  * that lacks a field for which a read supplies a default. See gaps.ts in `@reefkv/format`.
  */
 
-import {
-  type ConstantDefault,
-  copyOf,
-  type DefaultedField,
-  eachElement,
-  pathOf,
-  stepsOf,
-  valuesAt
-} from "@reefkv/format/internal"
+import type { ConstantDefault, DefaultedField } from "../../format/gaps.ts"
+import { eachElement, pathOf, stepsOf, valuesAt } from "../../format/indexPaths.ts"
+import { copyOf } from "../../format/values.ts"
 import { isEqual, orElse } from "../../schemas/compare.ts"
 import { sampleOfDefault } from "../../schemas/generated.ts"
 import { inputOutlineOf } from "../../schemas/inputOutlineOf.ts"

@@ -2,7 +2,7 @@
  * Reads and adds the references in stored shapes. The child's shape lists its references, and the parent's shape lists
  * the names of its child collections.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
+import type { StoreTransaction } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
 import {
   isSameReference,

@@ -4,7 +4,7 @@
  * first field, which no definition can do. Earlier releases treat the twin as an ordinary index on several fields, and
  * maintain it when they write.
  */
-import { indexNameWith, optionsOfIndex } from "@reefkv/format/internal"
+import { indexNameWith, optionsOfIndex } from "../../format/indexPaths.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 
 export const twinOf = (name: string): string => {

@@ -1,5 +1,5 @@
 /** The methods of a table that can write. contract/Table.ts documents them. */
-import type { KeyPart } from "@reefkv/format/internal"
+import type { KeyPart } from "../../format/key.ts"
 import { partsOf } from "../../store/storedKey.ts"
 import type { Duration } from "../../time/duration.ts"
 import { copyFrom } from "../bulk/copyFrom.ts"

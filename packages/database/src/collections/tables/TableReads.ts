@@ -1,8 +1,10 @@
 /** The methods of a table that only read. contract/Table.ts documents them. */
-import type { KvSnapshot } from "@reefkv/client/facade"
-import { checkOptions, yieldToEventLoop } from "@reefkv/client/internal"
-import { decodeRow, join, type KeyPart, msOf, sharedRowsOf, unpackKey } from "@reefkv/format/internal"
+import type { KvSnapshot } from "@reefkv/client"
+import { checkOptions, yieldToEventLoop } from "@reefkv/client"
 import { startingMeter } from "../../calls/CallMeter.ts"
+import { type KeyPart, unpackKey } from "../../format/key.ts"
+import { decodeRow, join, sharedRowsOf } from "../../format/layout.ts"
+import { msOf } from "../../format/timestamps.ts"
 import { read } from "../../store/read.ts"
 import { hasExpired, rowIn } from "../../store/storedRows.ts"
 import { rowsPerYield } from "../../time/TimeSlices.ts"

@@ -8,11 +8,10 @@
  * The steps avoid `await`. A suspended async function takes over 500 bytes, and a burst of writes would hold one for
  * each waiting call.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import type { Claim, WritePermit } from "@reefkv/client/internal"
-import { sharedRowsOf } from "@reefkv/format/internal"
+import type { Claim, StoreTransaction, WritePermit } from "@reefkv/client"
 import { metered } from "../../calls/CallMeter.ts"
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import { sharedRowsOf } from "../../format/layout.ts"
 import { isUnchecked } from "../../schemas/parts.ts"
 import { encoded, inTime } from "../../schemas/validated.ts"
 import { checkKeyFields } from "../definitions/keyFields.ts"

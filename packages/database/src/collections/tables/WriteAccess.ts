@@ -1,6 +1,5 @@
 /** How a table writes: in new transactions of the database, or in the open transaction of the program. */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import type { Space, Start, WriteQueue } from "@reefkv/client/internal"
+import type { Space, Start, StoreTransaction, WriteQueue } from "@reefkv/client"
 import type { RowClaim } from "../lists/ListWrite.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
 

@@ -4,14 +4,8 @@
  * the queue. If the leader fails without having written anything, each follower therefore runs by itself, with its own
  * timeout.
  */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import {
-  isInsideTransaction,
-  type QueuePosition,
-  type Start,
-  type WritePermit,
-  type WriteQueue
-} from "@reefkv/client/internal"
+import type { StoreTransaction } from "@reefkv/client"
+import { isInsideTransaction, type QueuePosition, type Start, type WritePermit, type WriteQueue } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../errors/errors.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"

@@ -1,9 +1,10 @@
 /** Watches the changes of a collection's rows. */
-import { checkSignal, endedBy } from "@reefkv/client"
-import type { Store } from "@reefkv/client/facade"
-import { checkOptions } from "@reefkv/client/internal"
-import { decodeRow, join, type KeyPart, keyBytesMax, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
+
+import type { Store } from "@reefkv/client"
+import { checkOptions, checkSignal, endedBy } from "@reefkv/client"
 import { CollectionError, tooLong } from "../../errors/errors.ts"
+import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"
+import { decodeRow, join, keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"
 import type { GivenPrefix } from "../contract/arguments.ts"
 import type { RowChange, RowWatch, WatchOptions } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"

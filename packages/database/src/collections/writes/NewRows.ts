@@ -1,4 +1,4 @@
-import type { Range } from "@reefkv/format/internal"
+import type { Range } from "../../format/layout.ts"
 
 /** The claim of a write that creates rows in the range, and changes no existing rows. */
 export interface NewRows extends Range {

@@ -1,6 +1,5 @@
 /** The helper functions that all writing methods of a table share. tables/TableWriter.ts implements them. */
-import type { StoreTransaction } from "@reefkv/client/facade"
-import type { Claim } from "@reefkv/client/internal"
+import type { Claim, StoreTransaction } from "@reefkv/client"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import type { PackedRow } from "../rows/PackedRows.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"

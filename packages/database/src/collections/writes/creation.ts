@@ -1,6 +1,9 @@
 /** The rules that `create` and `createMany` share. */
-import { packKey, type Range, shown, tuplesWith } from "@reefkv/format"
+
 import { CollectionError, errorIn } from "../../errors/errors.ts"
+import { packKey } from "../../format/key.ts"
+import { type Range, tuplesWith } from "../../format/layout.ts"
+import { shown } from "../../format/shown.ts"
 import { mayTransform } from "../../schemas/parts.ts"
 import { freshIn } from "../../schemas/rewritten.ts"
 import { type Fields, isFields } from "../../schemas/withDefaults.ts"

@@ -2,8 +2,10 @@
  * `put` and `insert`, for one row and for many. A call validates and encodes its values at once, and then queues a
  * body that writes them in a transaction.
  */
-import { decodeValue, type KeyPart, unpackKey } from "@reefkv/format/internal"
+
 import { CollectionError } from "../../errors/errors.ts"
+import { type KeyPart, unpackKey } from "../../format/key.ts"
+import { decodeValue } from "../../format/values.ts"
 import { orElse } from "../../schemas/compare.ts"
 import { mayHaveUnknowns } from "../../schemas/quickChecks.ts"
 import { freshIn } from "../../schemas/rewritten.ts"

@@ -2,7 +2,7 @@
  * A read plan is a generator that yields the reads it needs, and lets its caller execute them. The tools run a plan
  * with Effect, and the package `reefkv` runs it with promises, so both get the same result from the same code.
  */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import type { Reads } from "./ranges.ts"
 

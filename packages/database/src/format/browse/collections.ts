@@ -1,7 +1,6 @@
 /** Finds the collections and queues of a store, and reads their stored shapes. */
 
-import { compareBytes, nextKey } from "@reefkv/wire"
-import { invalidArgument, KvError } from "@reefkv/wire/internal/KvError"
+import { compareBytes, invalidArgument, KvError, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import { progressIn } from "../backfillProgress.ts"
 import { fieldsOfIndex, optionsOfIndex } from "../indexPaths.ts"

@@ -3,8 +3,8 @@
  * as the counters.
  */
 
+import type { KvError } from "@reefkv/wire"
 import { compareBytes, hex, nextKey } from "@reefkv/wire"
-import type { KvError } from "@reefkv/wire/internal/KvError"
 import { Effect, Stream } from "effect"
 import { counterExpiryKey } from "../layout.ts"
 import { decodeValue } from "../values.ts"

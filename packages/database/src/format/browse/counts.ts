@@ -1,5 +1,5 @@
 /** Counts rows and messages up to a limit. The store keeps no counts, so counting requires a scan. */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
 import { join, type Range, rowsOf, tuplesWith } from "../layout.ts"

@@ -1,5 +1,5 @@
 /** Counts the expiries that are due, which a program with the database open has still to process. */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect } from "effect"
 import { countersDueBetween, expiriesBetween } from "../layout.ts"
 import { msOf } from "../timestamps.ts"

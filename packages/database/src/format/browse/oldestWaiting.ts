@@ -3,7 +3,7 @@
  * because the dashboard repeats this search often. A message's key says when it was sent, and the message cannot have
  * been due earlier, so most searches need to read at most one value.
  */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
 import { isInLane, laneStep, lanesEnd, queueMsOf } from "../lanes.ts"

@@ -2,7 +2,7 @@
  * Summarizes the status of queues for an operator. Each read has a limit, so the cost does not depend on a queue's
  * length.
  */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect } from "effect"
 import { packKey } from "../key.ts"
 import { queueMsOf } from "../lanes.ts"

@@ -1,6 +1,6 @@
 /** Reads the messages, dead letters and schedules of a queue. */
 
-import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
+import { invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
 import { type KeyPart, packKey } from "../key.ts"
 import { queueMsOf } from "../lanes.ts"

@@ -1,7 +1,6 @@
 /** Converts the key parts that a user has entered into ranges of stored keys, and scans several ranges with paging. */
 
-import { compareBytes } from "@reefkv/wire"
-import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
+import { compareBytes, invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { join, keyBytesMax, type Range, restOf, tuplesWith } from "../layout.ts"
 import type { Meaning } from "./typedInput.ts"

@@ -1,7 +1,6 @@
 /** Finds the rows of a collection by key, by key prefix, or through an index. */
 
-import { compareBytes } from "@reefkv/wire"
-import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
+import { compareBytes, invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { foldCase } from "../foldCase.ts"
 import { sortKeysOf } from "../indexEntries.ts"

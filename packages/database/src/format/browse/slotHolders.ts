@@ -2,7 +2,7 @@
  * Finds the slow handlers that occupy the concurrency slots of groups. A slot can outlast its message, so the list of
  * running messages would miss some of these handlers.
  */
-import type { KvError } from "@reefkv/wire/internal/KvError"
+import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { packKey } from "../key.ts"
 import { join, rowsOf } from "../layout.ts"

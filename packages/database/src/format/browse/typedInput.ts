@@ -3,7 +3,7 @@
  * unquoted text stands for every value that it can mean: `7` matches the number, the bigint and the string. In quotes
  * it matches only the string.
  */
-import { invalidArgument, type KvError } from "@reefkv/wire/internal/KvError"
+import { invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type KeyPart, packKey, problemOf } from "../key.ts"
 import { join, type Range, tuplesWith } from "../layout.ts"

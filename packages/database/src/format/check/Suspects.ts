@@ -1,7 +1,6 @@
 /** A set of key ranges whose stored keys may be lost or wrong. All keys outside these ranges are known to be right. */
 
-import { compareBytes, compareEnds, keyInRange, rangesOverlap } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { compareBytes, compareEnds, firstNotBelow, keyInRange, rangesOverlap } from "@reefkv/wire"
 import type { Range } from "../layout.ts"
 
 export class Suspects {

@@ -1,8 +1,8 @@
 /** `copyFrom` copies rows as they are stored. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let worlds: Array<VirtualStore>
 let db: Database

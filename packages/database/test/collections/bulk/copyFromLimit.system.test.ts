@@ -1,7 +1,7 @@
 /** The bound of `copyFrom` in a transaction, whose rows take seconds to write. */
 import { expect, test } from "bun:test"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const raw = collection("items", { key: [Number], value: unchecked() })
 

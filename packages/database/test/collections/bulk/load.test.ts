@@ -1,8 +1,8 @@
 /** `load` writes the rows of an iterable in batches. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { CollectionError, collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

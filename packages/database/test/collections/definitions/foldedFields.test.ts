@@ -1,11 +1,13 @@
 /** Indexes with `ignoreCaseIn`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { entryStart, indexNameOf } from "@reefkv/format/internal"
-import { listCollections, rowsIn } from "@reefkv/format/internal/browse"
 import { Stream } from "effect"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { listCollections } from "../../../src/format/browse/collections.ts"
+import { rowsIn } from "../../../src/format/browse/rows.ts"
+import { entryStart } from "../../../src/format/indexEntries.ts"
+import { indexNameOf } from "../../../src/format/indexPaths.ts"
 
 let world: VirtualStore
 let db: Database

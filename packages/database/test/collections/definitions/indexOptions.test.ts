@@ -1,12 +1,13 @@
 /** Indexes with `ignoreCase` and `nulls`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { entryStart } from "@reefkv/format/internal"
-import { listCollections, rowsIn } from "@reefkv/format/internal/browse"
 import { Stream } from "effect"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type DatabaseEvent, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
+import { listCollections } from "../../../src/format/browse/collections.ts"
+import { rowsIn } from "../../../src/format/browse/rows.ts"
+import { entryStart } from "../../../src/format/indexEntries.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** Indexes on nested fields and on the elements of arrays, and `getBy`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { entriesPerRowMax, indexOf, tuplesWith } from "@reefkv/format/internal"
 import * as fc from "fast-check"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import {
   type Collection,
   collection,
@@ -11,7 +11,8 @@ import {
   type LiveTable,
   unchecked
 } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { entriesPerRowMax } from "../../../src/format/indexEntries.ts"
+import { indexOf, tuplesWith } from "../../../src/format/layout.ts"
 
 interface Order {
   user?: string

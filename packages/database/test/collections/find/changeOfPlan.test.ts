@@ -1,9 +1,10 @@
 /** What totals read, and what a transaction or a live query reads and depends on once it has left its first plan. */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
-import { packKey, rowKeyOf } from "@reefkv/format/internal"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { SourceReader } from "../../../src/collections/find/SourceReader.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { rowKeyOf } from "../../../src/format/layout.ts"
 
 const invoices = collection("invoices", {
   key: [String, Number],

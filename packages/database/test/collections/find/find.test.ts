@@ -1,8 +1,8 @@
 /** `find` with bad input, with schemas, and beside other work. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const value = z.object({ team: z.int(), name: z.string(), extra: z.unknown().optional() })
 const peopleWith = (index, options = {}) => collection("people", { key: [Number], value, index, ...options })

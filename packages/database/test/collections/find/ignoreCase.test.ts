@@ -1,9 +1,9 @@
 /** The option `ignoreCase` of `find`. likeList.test.ts checks its answers with random indexes. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { foldCase } from "@reefkv/format/internal"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { foldCase } from "../../../src/format/foldCase.ts"
 
 let world: VirtualStore
 let db: Database

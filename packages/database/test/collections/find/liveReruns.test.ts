@@ -1,7 +1,7 @@
 /** A live `find` reads a larger source only after needless reruns that have cost as much. */
 import { afterAll, beforeAll, expect, mock, spyOn, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { Replanner } from "../../../src/collections/find/Replanner.ts"
 
 const key = { key: [String, Number], keyFields: ["tenant", "id"] }

@@ -1,7 +1,7 @@
 /** A `find` in a transaction or a live query, beside steady writes of rows that it does not match. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const notes = collection("notes", { key: [Number], value: unchecked() })
 const range = (length) => Array.from({ length }, (_, i) => i)

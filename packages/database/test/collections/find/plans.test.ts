@@ -1,7 +1,7 @@
 /** What `find` reads, and what `explain` says of it. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type DatabaseEvent, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { conditionsOf } from "../../../src/collections/find/conditions.ts"
 import { planPage } from "../../../src/collections/find/plan.ts"
 import { sourcesOf } from "../../../src/collections/find/Source.ts"

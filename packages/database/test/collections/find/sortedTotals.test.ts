@@ -1,7 +1,7 @@
 /** The order in which the functions of a total get the rows of a `find` with `sort`. */
 import { expect, test } from "bun:test"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const scores = collection("scores", { key: [Number], keyFields: ["id"], value: unchecked(), index: ["points", "team"] })
 const range = (length) => Array.from({ length }, (_, i) => i)

@@ -1,7 +1,7 @@
 /** The writes of a `find` beside other writers. likeList.test.ts checks that they change the rows of a read. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** Outside a transaction, a list's `update` and `patch` change all rows or none, unless they get `batchSize`. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { readSetBounds } from "../../../../network-client/src/txn/reads/ReadSet.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { readSetBounds } from "../../../../client/src/txn/reads/ReadSet.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { rewrittenRowsMax } from "../../../src/collections/lists/changeList.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked(), index: ["n"] })

@@ -1,8 +1,8 @@
 /** The sizes of the transactions in which a list's `delete` and the cleanup of expired rows work. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { isOnTikv } from "../../../../../tests/product/tikv/target.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 

@@ -1,8 +1,8 @@
 /** The write of a list changes only the rows that its bounds say, and holds up only the writes of those rows. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,10 +1,10 @@
 /** The options, cursors and writes of lists. The judge compares their answers with SQLite's. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { inspect } from "node:util"
-import { packKey } from "@reefkv/format"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { packKey } from "../../../src/format/key.ts"
 
 interface Post {
   user: string

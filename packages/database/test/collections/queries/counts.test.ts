@@ -1,16 +1,17 @@
 /** Counts are exact, and read no rows where the keys tell the number: with a store that counts, and with one of an older release. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { expiryKey, join, packKey, rowsOf, tuplesWith } from "@reefkv/format"
+import { makeKv } from "@reefkv/client"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"
+import { isOnTikv, notOnTikv } from "../../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { caseOf } from "../../../../client/test/tikv/batched.ts"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
-import { isOnTikv, notOnTikv } from "../../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { directFor } from "../../../src/collections/queries/countKeys.ts"
 import { makeDatabase } from "../../../src/database/makeDatabase.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { expiryKey, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 import { readsMax } from "../../../src/live/Dependencies.ts"
 
 const orders = collection("orders", {

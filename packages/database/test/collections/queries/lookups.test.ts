@@ -1,10 +1,10 @@
 /** Reads of collections with KvRead, from a store that the client takes for one in another process. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { makeKv } from "@reefkv/client/internal"
-import { STORE_FEATURES, StoreFeature } from "@reefkv/wire/internal"
+import { makeKv } from "@reefkv/client"
+import { STORE_FEATURES, StoreFeature } from "@reefkv/wire"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["team"] })

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { define } from "../references/teams.ts"
 
 const rename = {

@@ -1,8 +1,8 @@
 /** Indexes on dates and on several fields, with ranges, reverse, limits and cursors. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 interface Post {
   user: string

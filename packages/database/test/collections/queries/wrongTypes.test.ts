@@ -5,8 +5,8 @@ import { Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

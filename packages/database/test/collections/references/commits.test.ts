@@ -2,8 +2,8 @@
 
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
-import { isOnTikv, notOnTikv } from "../../../../reefkv/test/tikv/target.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { isOnTikv, notOnTikv } from "../../../../../tests/product/tikv/target.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { define, outcome, teams, users, usersWith } from "./teams.ts"
 
 let world: Awaited<ReturnType<typeof virtualStore>>

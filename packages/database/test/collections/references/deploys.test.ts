@@ -2,7 +2,7 @@
 
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { z } from "zod"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
 import { define, errorOf, outcome, plainUsers, teams, users, usersWith } from "./teams.ts"
 

@@ -1,7 +1,7 @@
 /** Orders of events that could leave an orphan, and that random programs rarely reach. */
 import { expect, spyOn, test } from "bun:test"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const plain = { key: [Number], value: unchecked<Record<string, unknown>>() }
 const teams = collection("teams", plain)

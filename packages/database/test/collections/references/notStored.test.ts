@@ -1,6 +1,6 @@
 /** The warning about a reference that is declared and not stored. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { UnstoredReferences } from "../../../src/collections/shapes/UnstoredReferences.ts"
 import { KvError } from "../../../src/errors/errors.ts"
 import { define, plainUsers, users, usersWith } from "./teams.ts"

@@ -1,7 +1,7 @@
 /** A delete of many parents in key order reads one span of the children's index, and still leaves no orphan. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { readSetBounds } from "../../../../network-client/src/txn/reads/ReadSet.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { readSetBounds } from "../../../../client/src/txn/reads/ReadSet.ts"
 import { define, errorOf, outcome, teams, users } from "./teams.ts"
 
 const evenIds = (length: number) => Array.from({ length }, (_, i) => 2 * i)

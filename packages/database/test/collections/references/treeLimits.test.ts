@@ -1,7 +1,7 @@
 /** Trees that do not fit into one transaction. */
 import { expect, test } from "bun:test"
-import { scaled } from "../../../../process/src/testing/deadlines.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { scaled } from "../../../../node/src/testing/deadlines.ts"
 import { RefusedRest } from "../../../src/collections/lists/RefusedRest.ts"
 import { CollectionError } from "../../../src/errors/errors.ts"
 import { define, errorOf, nodes, outcome } from "./teams.ts"

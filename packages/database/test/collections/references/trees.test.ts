@@ -1,7 +1,7 @@
 /** Calls that work in pages, on rows whose parents or children are in a later page. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { readSetBounds } from "../../../../network-client/src/txn/reads/ReadSet.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { readSetBounds } from "../../../../client/src/txn/reads/ReadSet.ts"
 import { define, errorOf, nodes, outcome } from "./teams.ts"
 
 let world: Awaited<ReturnType<typeof virtualStore>>

@@ -1,9 +1,10 @@
 /** What each kind of write does with references. */
 
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { packKey, rowKeyOf } from "@reefkv/format/internal"
 import { Effect, Schema } from "effect"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { rowKeyOf } from "../../../src/format/layout.ts"
 import { define, errorOf, nodes, outcome, plainUsers, teams, users, usersWith } from "./teams.ts"
 
 let world: Awaited<ReturnType<typeof virtualStore>>

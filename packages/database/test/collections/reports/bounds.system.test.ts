@@ -1,6 +1,6 @@
 /** The bounds on what a sort and a grouping keep, at their real sizes. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { scaled } from "../../../../process/src/testing/deadlines.ts"
+import { scaled } from "../../../../node/src/testing/deadlines.ts"
 import { collection, type Database, type LiveTable, open, unchecked } from "../../../../reefkv/src/index.ts"
 
 const size = 100_001

@@ -1,8 +1,8 @@
 /** Paths in sorts, sums and groups. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const on = "price.cents"
 const rows = [{ price: { cents: 9 } }, { price: { cents: 1 } }, { price: {} }, { [on]: 5, price: { cents: 99 } }, {}]

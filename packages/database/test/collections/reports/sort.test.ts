@@ -1,12 +1,12 @@
 /** The option `sort`. The judge compares its answers with SQLite's. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { packKey } from "@reefkv/format"
 import * as fc from "fast-check"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { cursorOf } from "../../../src/collections/keys/cursors.ts"
 import { queryByKeys } from "../../../src/collections/queries/queryByKeys.ts"
 import { sortedScope } from "../../../src/collections/reports/sortCursors.ts"
+import { packKey } from "../../../src/format/key.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked(), index: ["team"] })
 const range = (length: number) => Array.from({ length }, (_, i) => i)

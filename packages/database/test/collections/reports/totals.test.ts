@@ -3,9 +3,9 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
+import { checkReports } from "../../../../../tests/product/checkReports.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, migration, unchecked } from "../../../../reefkv/src/index.ts"
-import { checkReports } from "../../../../reefkv/test/checkReports.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked() })
 const refusal = (reason: string, message: string) => ({ reason, message: expect.stringContaining(message) })

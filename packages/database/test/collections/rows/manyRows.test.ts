@@ -1,8 +1,8 @@
 /** Calls for many rows: putMany, insertMany, deleteMany, count and clear. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const users = collection("users", { key: [String, Number], value: z.object({ email: z.string() }), unique: ["email"] })
 const rowsOf = (team: string, count: number) =>

@@ -1,17 +1,18 @@
 /** Rows with a time to live. A snapshot of a later timestamp shows what will be seen then. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { makeKv } from "@reefkv/client/internal"
-import { expiriesBetween, expiryKey, later, msOf, packKey } from "@reefkv/format"
-import { rowKeyOf } from "@reefkv/format/internal"
+import { makeKv } from "@reefkv/client"
+import { isOnTikv } from "../../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
-import { isOnTikv } from "../../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { deleteDue, type ExpiryList } from "../../../src/background/deleteDue.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { findRow, writeRow } from "../../../src/collections/rows/writeRow.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { expiriesBetween, expiryKey, rowKeyOf } from "../../../src/format/layout.ts"
+import { later, msOf } from "../../../src/format/timestamps.ts"
 import { pageBytesMax } from "../../../src/store/PageSize.ts"
 
 interface Session {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
-import { packKey } from "@reefkv/format"
 import { hashOf, RepeatedHashes } from "../../../src/collections/schemaChanges/RepeatedHashes.ts"
+import { packKey } from "../../../src/format/key.ts"
 
 const search = (numbers: Array<number>, max?: number) => {
   const hashes = new RepeatedHashes(max)

@@ -1,10 +1,11 @@
 /** Indexes that are added to a collection with rows, while programs that do not know them write. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { Kv } from "@reefkv/client"
-import { indexOf, join, packKey, tuplesWith, unpackKey } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { type Collection, CollectionError, collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { changeShape, readShape } from "../../../src/collections/shapes/storedShape.ts"
+import { packKey, unpackKey } from "../../../src/format/key.ts"
+import { indexOf, join, tuplesWith } from "../../../src/format/layout.ts"
 
 interface User {
   email: string

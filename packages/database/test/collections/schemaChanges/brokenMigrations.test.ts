@@ -1,14 +1,14 @@
 /** No repair, backfill or upgrade replaces a row by a broken result of its migration, so the migration can be corrected. */
 import { describe, expect, test } from "bun:test"
-import { rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { type } from "arktype"
 import { Effect, Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 
 const product = z.object({ name: z.string(), cents: z.int() })
 const products = (options) => collection("products", { key: [String], value: product, ...options })

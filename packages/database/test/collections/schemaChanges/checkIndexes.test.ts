@@ -1,8 +1,10 @@
 /** `db.checkIndexes` finds each kind of fault, and repairs it while programs write. */
 import { expect, test } from "bun:test"
-import { allIndexesOf, entryStart, expiriesBetween, join, packKey, rowsOf, tuplesWith } from "@reefkv/format/internal"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { entryStart } from "../../../src/format/indexEntries.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { allIndexesOf, expiriesBetween, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 
 const value = unchecked<{ email: string; tags?: Array<string> }>()
 const users = collection("users", { key: [Number], value, unique: ["email"], index: ["tags[]"] })

@@ -1,9 +1,9 @@
 /** The migrations `{ rename }` and `{ drop }`, with two versions of a program on one store. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { rowsOf, tuplesWith } from "@reefkv/format"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type DatabaseEvent, queue, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 
 let world: VirtualStore
 let older: Database

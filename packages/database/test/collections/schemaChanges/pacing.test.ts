@@ -1,8 +1,8 @@
 /** The filling and the removal of an index give way to the program's calls. */
 import { expect, test } from "bun:test"
 import { z } from "zod"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const value = z.object({ n: z.int() })
 const rowsWith = (options) => collection("rows", { key: [Number], value, ...options })

@@ -1,10 +1,11 @@
 /** A backfill continues at its stored position, and tools see it until it has ended. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { progressIn, progressKey } from "@reefkv/format/internal"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
+import { progressIn } from "../../../src/format/backfillProgress.ts"
+import { progressKey } from "../../../src/format/layout.ts"
 
 const rows = 400
 let world: VirtualStore

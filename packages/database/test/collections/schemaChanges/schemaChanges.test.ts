@@ -1,11 +1,11 @@
 /** Rows from before a change of the schema have the type of today. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { indexOf, tuplesWith } from "@reefkv/format"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { indexOf, tuplesWith } from "../../../src/format/layout.ts"
 
 let world: VirtualStore
 let db: Database

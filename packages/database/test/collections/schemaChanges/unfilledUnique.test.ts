@@ -1,8 +1,8 @@
 /** A field that a program declares unique gets no duplicate before its index is filled. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { clusterLeaseMs } from "../../../src/database/leases.ts"
 
 const users = (options = {}) =>

@@ -1,8 +1,8 @@
 /** A migration admits no duplicate, hides no row from a search, and stops at no duplicate that does not exist. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { readShape, updateShape } from "../../../src/collections/shapes/storedShape.ts"
 
 let world: VirtualStore

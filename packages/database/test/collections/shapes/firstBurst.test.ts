@@ -1,7 +1,7 @@
 /** The transactions of a burst wait for the shape of a new collection, so the transaction that stores it must not wait behind them. */
 import { expect, test } from "bun:test"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, queue, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked() })
 const jobs = queue("jobs", { value: unchecked() })

@@ -1,13 +1,14 @@
 /** A search agrees with a list, whichever version of a schema has written the row. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { allIndexesOf, gapsOf, join, packKey, rowsOf, tuplesWith } from "@reefkv/format/internal"
 import { type } from "arktype"
 import { Effect, Schema } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { allIndexesOf, gapsOf, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 
 let world: VirtualStore
 let db: Database

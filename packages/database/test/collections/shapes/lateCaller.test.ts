@@ -1,7 +1,7 @@
 /** Calls share the read of a shape, and the store does not answer for a little longer than one timeout. */
 import { expect, test } from "bun:test"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, KvError, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked() })
 const timeoutMs = 15_000

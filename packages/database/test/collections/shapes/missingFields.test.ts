@@ -1,14 +1,14 @@
 /** A read that finds a row without a required field fails, and `checkIndexes` lists such rows. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { packKey } from "@reefkv/format"
 import { type } from "arktype"
 import { Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { IncompleteRows } from "../../../src/collections/schemaChanges/IncompleteRows.ts"
+import { packKey } from "../../../src/format/key.ts"
 
 let world: VirtualStore
 let db: Database

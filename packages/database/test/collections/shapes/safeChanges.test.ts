@@ -1,11 +1,11 @@
 /** The added fields that docs/guide/deploys.md calls safe, for each library and each use of a field. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { rowsOf } from "@reefkv/format/internal"
 import { Effect, Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { rowsOf } from "../../../src/format/layout.ts"
 import { define, errorOf, outcome, teams } from "../references/teams.ts"
 import { libraries } from "./schemaLibraries.ts"
 

@@ -1,9 +1,10 @@
 /** A change of indexes or of the version meets expired rows, a process that is paused, or one that knows an older shape. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
-import { indexOf, join, packKey, rowsOf, tuplesWith, unpackKey } from "@reefkv/format"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { changeShape, readShape } from "../../../src/collections/shapes/storedShape.ts"
+import { packKey, unpackKey } from "../../../src/format/key.ts"
+import { indexOf, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 import { makeClock } from "../../../src/time/Clock.ts"
 
 const leaseMs = 100

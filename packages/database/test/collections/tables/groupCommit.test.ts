@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, KvError } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 import { followersMax, followersMsMax } from "../../../src/collections/tables/groupCommit.ts"
 
 const value = z.object({ n: z.number().min(0), name: z.string().optional() })

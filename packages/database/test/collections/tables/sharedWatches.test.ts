@@ -1,8 +1,8 @@
 /** Watches of one range share the feed of the stores, and each keeps the promises of a watch that is alone. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { toText } from "@reefkv/client"
-import { Watcher } from "../../../../network-client/src/watch/Watcher.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { Watcher } from "../../../../client/src/watch/Watcher.ts"
 
 const { take } = Watcher.prototype
 let world: VirtualStore

@@ -1,8 +1,9 @@
 /** A transaction makes each table once. A program must not notice that. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import { packKey, rowKeyOf } from "@reefkv/format/internal"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { rowKeyOf } from "../../../src/format/layout.ts"
 
 const notes = collection("notes", { key: [Number], value: unchecked<string>() })
 

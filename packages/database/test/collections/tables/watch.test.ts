@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { openTarget } from "../../../../../tests/product/tikv/openTarget.ts"
 import {
   CollectionError,
   collection,
@@ -7,7 +8,6 @@ import {
   type RowChange,
   unchecked
 } from "../../../../reefkv/src/index.ts"
-import { openTarget } from "../../../../reefkv/test/tikv/openTarget.ts"
 
 const messages = collection("messages", {
   key: [String, Number],

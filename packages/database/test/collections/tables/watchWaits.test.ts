@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect } from "effect"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 
 test("a transaction that stays between its phases delays only the watches of its keys, which report that once", async () => {
   const warnings: Array<string> = []

@@ -3,9 +3,9 @@ import { afterEach, beforeEach, expect, test } from "bun:test"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import * as v from "valibot"
 import { z } from "zod"
+import { notOnTikv } from "../../../../../tests/product/tikv/target.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { notOnTikv } from "../../../../reefkv/test/tikv/target.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** `keyFields`, `generate` and `create`. */
 import { afterEach, beforeEach, expect, setSystemTime, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** `createMany` has the rules of `create` and the limits of `insertMany`. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** `insertMany` reads nothing first, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
-import { SnapshotReads } from "../../../../network-client/src/txn/reads/SnapshotReads.ts"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { SnapshotReads } from "../../../../client/src/txn/reads/SnapshotReads.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const users = collection("users", { key: [Number], value: unchecked<{ mail: string }>(), unique: ["mail"] })
 const rowOf = (id: number, mail = `mail ${id}`): [[number], { mail: string }] => [[id], { mail }]

@@ -1,9 +1,10 @@
 /** An insert outside a transaction lets the commit check that its row is new, with the results of one that reads first. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test"
-import { packKey, rowKeyOf } from "@reefkv/format/internal"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { InProcessLane } from "../../../../embedded/src/inProcess/InProcessLane.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { rowKeyOf } from "../../../src/format/layout.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["name"] })
 const outcome = (call) =>

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { z } from "zod"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, open } from "../../../../reefkv/src/index.ts"
-import { virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 const value = z.object({ id: z.int(), text: z.string().trim(), revision: z.int().default(0) })
 type Page = z.output<typeof value>

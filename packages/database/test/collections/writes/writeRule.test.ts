@@ -6,8 +6,8 @@ import { Schema, SchemaGetter } from "effect"
 import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
+import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { CollectionError, collection, unchecked } from "../../../../reefkv/src/index.ts"
-import { type VirtualStore, virtualStore } from "../../../../reefkv/test/virtualStore.ts"
 
 interface Product {
   readonly name: string

@@ -18,9 +18,19 @@ import {
   everyCommand,
   type Storage
 } from "@reefkv/storage"
-import { type cdcpb, errorpb, type kvrpcpb, mapKey, services, TIMESTAMP_MAX } from "@reefkv/wire"
-import { asksForOnePhase, CHECK_SOURCE, codeOfText, droppedText } from "@reefkv/wire/internal"
-import type { Reservation } from "@reefkv/wire/internal/replies"
+import type { Reservation } from "@reefkv/wire"
+import {
+  asksForOnePhase,
+  CHECK_SOURCE,
+  type cdcpb,
+  codeOfText,
+  droppedText,
+  errorpb,
+  type kvrpcpb,
+  mapKey,
+  services,
+  TIMESTAMP_MAX
+} from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { type Reply, regionError, replyTo } from "../gateReplies.ts"
 import { type FeedRules, HeldFeed } from "./HeldFeed.ts"

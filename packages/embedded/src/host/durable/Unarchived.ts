@@ -1,7 +1,6 @@
 /** The commits that the store has and the archive may lack, with their keys, and the replies that wait for them. */
 import type { Needs } from "@reefkv/storage"
-import { mapKey } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow, mapKey } from "@reefkv/wire"
 
 /**
  * A callback that is called once: without an argument when the commits are archived, or with the reason why the wait

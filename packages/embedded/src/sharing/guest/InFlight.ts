@@ -3,8 +3,8 @@
  * reads of old versions. A guest is a process that uses a shared directory through the process that owns it.
  */
 
-import type { BatchedReply, BatchedRequest } from "@reefkv/network-client/internal"
-import { RecentUses } from "@reefkv/storage/internal"
+import type { BatchedReply, BatchedRequest } from "@reefkv/client"
+import { RecentUses } from "@reefkv/storage"
 import { TIMESTAMP_MAX } from "@reefkv/wire"
 import type { Registration, WriteHeader, WriteOutcome } from "../protocol/messages.ts"
 

@@ -1,9 +1,8 @@
 /** The guest's end of the connection to the owner. It matches replies to the requests that wait for them. */
 import type { Duplex } from "node:stream"
-import { GrpcCode, GrpcError } from "@reefkv/grpc"
-import { KvError, toBytes } from "@reefkv/network-client/internal"
-import { requestTooLarge } from "@reefkv/wire"
-import { RELEASE } from "@reefkv/wire/internal"
+import { KvError, toBytes } from "@reefkv/client"
+import { GrpcCode, GrpcError } from "@reefkv/rpc"
+import { RELEASE, requestTooLarge } from "@reefkv/wire"
 import { bodyBytesMax, type Frame, idMax, Kind, Link, protocol } from "../protocol/Link.ts"
 import {
   decodeJson,

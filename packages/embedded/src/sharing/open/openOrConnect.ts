@@ -1,6 +1,6 @@
 /** Opens the store of a directory as its owner. If another process holds the lock, connects to that process as a guest. */
 
-import { KvError, monotonicMs } from "@reefkv/network-client/internal"
+import { KvError, monotonicMs } from "@reefkv/client"
 import { Clock, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import { type HostedPart, isLocked, openHost } from "../../host/Host.ts"

@@ -6,11 +6,21 @@
  * reconnects as it does after a change of owner.
  */
 import type { Duplex } from "node:stream"
-import { type Lane, type Ticket, toText } from "@reefkv/network-client/internal"
+import { type Lane, type Ticket, toText } from "@reefkv/client"
 import { everyCommand, type Storage } from "@reefkv/storage"
-import { cdcpb, decode, encode, kvrpcpb, tikvpb } from "@reefkv/wire"
-import { RELEASE, STORE_FEATURES } from "@reefkv/wire/internal"
-import { processReplies, type ReplyAccount, type ReplyMemory, type Reservation } from "@reefkv/wire/internal/replies"
+import {
+  cdcpb,
+  decode,
+  encode,
+  kvrpcpb,
+  processReplies,
+  RELEASE,
+  type ReplyAccount,
+  type ReplyMemory,
+  type Reservation,
+  STORE_FEATURES,
+  tikvpb
+} from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
 import { type GuestTicket, noDeadline } from "../../inProcess/InProcessLane.ts"

@@ -4,7 +4,7 @@
  * version, and the owner does not end the transactions of a killed owner.
  */
 
-import type { KvError } from "@reefkv/network-client/internal"
+import type { KvError } from "@reefkv/client"
 import type { pdpb } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import type { HostedPart } from "../../host/Host.ts"

@@ -1,8 +1,7 @@
 /** Accepts and serves the connections of guests. This file is imported at the first connect request, or at a takeover. */
 import type { Socket } from "node:net"
-import { realTimers } from "@reefkv/network-client/internal"
-import { Memory } from "@reefkv/wire/internal/memory"
-import { processReplies } from "@reefkv/wire/internal/replies"
+import { realTimers } from "@reefkv/client"
+import { Memory, processReplies } from "@reefkv/wire"
 import { Effect, FiberSet, Scope } from "effect"
 import type { HostedPart } from "../../host/Host.ts"
 import { removeConnectRequest } from "../protocol/socketDiscovery.ts"

@@ -3,7 +3,7 @@
  * failing during a change of owner, or while the owner's event loop is blocked.
  */
 import { rmSync } from "node:fs"
-import type { KvError } from "@reefkv/network-client/internal"
+import type { KvError } from "@reefkv/client"
 import { Effect, Latch, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, Sharing } from "../../host/Host.ts"

@@ -8,7 +8,7 @@
  *   program has then evidently dropped the option.
  */
 import { rmSync } from "node:fs"
-import { writeWholeFile } from "@reefkv/disk"
+import { writeWholeFile } from "@reefkv/base"
 import { Result } from "effect"
 import { historyPath, readText } from "../protocol/files.ts"
 

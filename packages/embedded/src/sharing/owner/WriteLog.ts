@@ -13,7 +13,7 @@
  * a crash of the machine.
  */
 import { closeSync, constants, renameSync, rmSync, writeFileSync } from "node:fs"
-import { createEmptyFile, openNoFollow } from "@reefkv/disk/internal"
+import { createEmptyFile, openNoFollow } from "@reefkv/base"
 import { Result } from "effect"
 import { readText } from "../protocol/files.ts"
 import type { WriteHeader, WriteOutcome } from "../protocol/messages.ts"

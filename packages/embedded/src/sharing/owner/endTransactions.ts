@@ -4,14 +4,7 @@
  * reports as its own.
  */
 
-import {
-  type KvError,
-  makeClearLocks,
-  makeRouting,
-  refusalOf,
-  scanLockCommand,
-  TxnParts
-} from "@reefkv/network-client/internal"
+import { type KvError, makeClearLocks, makeRouting, refusalOf, scanLockCommand, TxnParts } from "@reefkv/client"
 import { EMPTY, type kvrpcpb, nextKey, TIMESTAMP_MAX } from "@reefkv/wire"
 import { Effect, Random } from "effect"
 import { formOf, type StorePart } from "../../inProcess/StorePart.ts"

@@ -13,7 +13,7 @@ import {
 } from "node:fs"
 import type { Socket } from "node:net"
 import { basename, join } from "node:path"
-import { codeOf, inheritOwner, openNoFollow, writeWholeFile } from "@reefkv/disk/internal"
+import { codeOf, inheritOwner, openNoFollow, writeWholeFile } from "@reefkv/base"
 import { Effect, Result, type Scope } from "effect"
 import { pipeName, removeSocket, shortPath, socketPath } from "../protocol/socketDiscovery.ts"
 

@@ -3,8 +3,7 @@
  * applying a write twice is safe.
  */
 
-import type { KvError, RawClientService } from "@reefkv/network-client/internal"
-import type { PutOptions } from "@reefkv/network-client/internal/types"
+import type { KvError, PutOptions, RawClientService } from "@reefkv/client"
 import { decode, EMPTY, equalBytes, type KeyCodec, kvrpcpb, mapKey, tikvpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { clientsOfPart, formOf, type StorePart } from "../../inProcess/StorePart.ts"

@@ -7,8 +7,8 @@
  * so that any two releases can exchange their protocol versions.
  */
 import type { Duplex } from "node:stream"
-import { realTimers } from "@reefkv/network-client/internal"
-import { PacedWriter, type ReplyAccount, SMALL_REPLY_BYTES } from "@reefkv/wire/internal/replies"
+import { realTimers } from "@reefkv/client"
+import { PacedWriter, type ReplyAccount, SMALL_REPLY_BYTES } from "@reefkv/wire"
 
 /**
  * The protocol version, which owner and guest must share. Increase it when a frame changes its meaning. A new kind of

@@ -1,7 +1,7 @@
 /** The files that the next owner of a directory reads. They are in the folder `scheduler`, where no release removes them. */
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 
 const folderOf = (directory: string): string => join(directory, "scheduler")
 

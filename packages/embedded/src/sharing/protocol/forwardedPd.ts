@@ -3,7 +3,7 @@
  * forwarded to another process.
  */
 
-import { KvError, type PdClient } from "@reefkv/network-client/internal"
+import { KvError, type PdClient } from "@reefkv/client"
 import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
 

@@ -6,7 +6,7 @@
  */
 import { rmSync } from "node:fs"
 import { EngineError } from "@reefkv/engine"
-import { takeLock } from "@reefkv/engine-sqlite/internal"
+import { takeLock } from "@reefkv/engine-sqlite"
 import { Result } from "effect"
 import { guestLockPaths } from "./files.ts"
 

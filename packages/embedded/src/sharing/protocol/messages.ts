@@ -1,6 +1,6 @@
 /** The bodies of frames that are JSON. */
 
-import { type KvErrorCode, type KvErrorReason, toBytes, toText } from "@reefkv/network-client/internal"
+import { type KvErrorCode, type KvErrorReason, toBytes, toText } from "@reefkv/client"
 import type { pdpb, StoreId } from "@reefkv/wire"
 import type { EmbeddedVersion } from "../../directory/admit.ts"
 

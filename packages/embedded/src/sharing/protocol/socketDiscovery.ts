@@ -25,7 +25,7 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
-import { codeOf, ensureFile, openNoFollow } from "@reefkv/disk/internal"
+import { codeOf, ensureFile, openNoFollow } from "@reefkv/base"
 import { type Cause, Effect, type Scope } from "effect"
 
 const socketName = ".socket"

@@ -1,5 +1,5 @@
 import { readdirSync, readlinkSync } from "node:fs"
-import { codeOf } from "@reefkv/disk"
+import { codeOf } from "@reefkv/base"
 
 const descriptors = "/proc/self/fd"
 

@@ -2,7 +2,7 @@
  * One stream: passes received data to its listener, and sends the response. Data that does not fit the client's windows
  * waits here, in order, followed by the trailers.
  */
-import { keepBorrowed } from "@reefkv/wire/internal"
+import { keepBorrowed } from "@reefkv/wire"
 import { frameBytesMax, receiveWindow } from "./frames.ts"
 import type { Sender, Waiter } from "./Sender.ts"
 

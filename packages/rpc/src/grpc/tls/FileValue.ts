@@ -3,7 +3,7 @@
  * changed files are unusable, for example because only one of several has been replaced, or a file is half written.
  */
 import { statSync } from "node:fs"
-import { messageOf } from "@reefkv/wire/internal"
+import { messageOf } from "@reefkv/wire"
 import { Effect, References } from "effect"
 
 export interface FileValue<A> {

@@ -3,7 +3,7 @@
  * answers UNAUTHENTICATED before it starts the request. A caller can therefore renew the token and retry any request,
  * even one that is not idempotent.
  */
-import { messageOf, timeoutText } from "@reefkv/wire/internal"
+import { messageOf, timeoutText } from "@reefkv/wire"
 import { Data, Effect, Semaphore } from "effect"
 
 /** The program's token function has failed, or has returned text that cannot be a token. */

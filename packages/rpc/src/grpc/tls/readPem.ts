@@ -1,7 +1,6 @@
 /** Reads certificates and keys from files, and tolerates the encodings in which editors and shells save them. */
 import { readFileSync } from "node:fs"
-import { linesOfFile } from "@reefkv/wire"
-import { shownPath } from "@reefkv/wire/internal"
+import { linesOfFile, shownPath } from "@reefkv/wire"
 
 /** Joins lines without their indents. Adds the line break that is missing where two files were concatenated. */
 export const pemOfLines = (lines: ReadonlyArray<string>): string =>

@@ -2,8 +2,8 @@ import { afterAll, expect, test } from "bun:test"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { watchSyncs } from "@reefkv/disk/testing"
-import { makeCertificateSet } from "../../src/certificates/index.ts"
+import { watchSyncs } from "../../../../base/src/disk/testing.ts"
+import { makeCertificateSet } from "../../../src/grpc/certificates/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-certificates-"))
 afterAll(() => rmSync(root, { recursive: true }))

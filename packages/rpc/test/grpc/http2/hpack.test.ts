@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
-import { HpackDecoder, HpackError } from "../../src/http2/HpackDecoder.ts"
-import { headerBlock } from "../../src/http2/headerBlock.ts"
-import { huffmanLengths, staticTable } from "../../src/http2/hpackTables.ts"
+import { HpackDecoder, HpackError } from "../../../src/grpc/http2/HpackDecoder.ts"
+import { headerBlock } from "../../../src/grpc/http2/headerBlock.ts"
+import { huffmanLengths, staticTable } from "../../../src/grpc/http2/hpackTables.ts"
 
 const hexBytes = (hex: string): Buffer => Buffer.from(hex.replaceAll(" ", ""), "hex")
 const listMax = 64 * 1024

@@ -1,11 +1,19 @@
 /** Tests the session with single frames, over a socket in memory. */
 import { describe, expect, spyOn, test } from "bun:test"
 import * as fc from "fast-check"
-import { ErrorCode, Flag, Frame, frameBytesMax, preface, receiveWindow, Setting } from "../../src/http2/frames.ts"
-import { Http2Session, headerBytesMax } from "../../src/http2/Http2Session.ts"
-import type { Http2Stream } from "../../src/http2/Http2Stream.ts"
-import { headerBlock } from "../../src/http2/headerBlock.ts"
-import { MessageReader } from "../../src/MessageReader.ts"
+import {
+  ErrorCode,
+  Flag,
+  Frame,
+  frameBytesMax,
+  preface,
+  receiveWindow,
+  Setting
+} from "../../../src/grpc/http2/frames.ts"
+import { Http2Session, headerBytesMax } from "../../../src/grpc/http2/Http2Session.ts"
+import type { Http2Stream } from "../../../src/grpc/http2/Http2Stream.ts"
+import { headerBlock } from "../../../src/grpc/http2/headerBlock.ts"
+import { MessageReader } from "../../../src/grpc/MessageReader.ts"
 import {
   frame,
   framesOf,

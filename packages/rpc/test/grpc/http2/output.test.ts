@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test"
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer } from "node:net"
-import { FrameReader } from "../../src/http2/FrameReader.ts"
-import { Frame } from "../../src/http2/frames.ts"
-import { Output } from "../../src/http2/Output.ts"
+import { FrameReader } from "../../../src/grpc/http2/FrameReader.ts"
+import { Frame } from "../../../src/grpc/http2/frames.ts"
+import { Output } from "../../../src/grpc/http2/Output.ts"
 
 test("frames that wait in a full socket are not overwritten by later ones", async () => {
   const server = createServer().listen(0, "127.0.0.1")

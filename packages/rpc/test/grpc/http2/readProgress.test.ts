@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test"
 import { once } from "node:events"
 import { connect, createServer } from "node:net"
-import { Frame } from "../../src/http2/frames.ts"
-import { Http2Stream } from "../../src/http2/Http2Stream.ts"
-import { Sender } from "../../src/http2/Sender.ts"
-import { kernelQueueOf } from "../../src/kernelQueue.ts"
+import { Frame } from "../../../src/grpc/http2/frames.ts"
+import { Http2Stream } from "../../../src/grpc/http2/Http2Stream.ts"
+import { Sender } from "../../../src/grpc/http2/Sender.ts"
+import { kernelQueueOf } from "../../../src/grpc/kernelQueue.ts"
 import { framesOf, Wire } from "../support/frames.ts"
 
 test("streams without a window are judged by their connection until its data has arrived", () => {

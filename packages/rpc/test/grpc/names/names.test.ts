@@ -5,9 +5,13 @@ import dns from "node:dns"
 import { get } from "node:http"
 import { health, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { scaled } from "../../../process/src/testing/deadlines.ts"
-import { connectTcp, GrpcCode, listenTcp, makeGrpcChannel, makeGrpcServer, unary } from "../../src/index.ts"
-import { followRequest } from "../../src/internal/index.ts"
+import { scaled } from "../../../../node/src/testing/deadlines.ts"
+import { unary } from "../../../src/grpc/Binding.ts"
+import { makeGrpcChannel } from "../../../src/grpc/GrpcChannel.ts"
+import { listenTcp, makeGrpcServer } from "../../../src/grpc/GrpcServer.ts"
+import { GrpcCode } from "../../../src/grpc/GrpcStatus.ts"
+import { followRequest } from "../../../src/grpc/names/followName.ts"
+import { connectTcp } from "../../../src/grpc/RequestLink.ts"
 
 const [oldAddress, newAddress] = ["127.0.0.1", "127.0.0.2"]
 const names = new Map()

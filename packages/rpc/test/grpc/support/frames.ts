@@ -1,7 +1,7 @@
 /** Builds HTTP/2 frames, and a socket in memory that receives them. */
 import { Duplex } from "node:stream"
-import { Flag, Frame, preface } from "../../src/http2/frames.ts"
-import { headerBlock } from "../../src/http2/headerBlock.ts"
+import { Flag, Frame, preface } from "../../../src/grpc/http2/frames.ts"
+import { headerBlock } from "../../../src/grpc/http2/headerBlock.ts"
 
 export interface Sent {
   readonly type: number

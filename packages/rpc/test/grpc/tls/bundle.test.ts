@@ -5,8 +5,9 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Logger } from "effect"
-import { loadIssuer } from "../../src/certificates/index.ts"
-import { connectionProblem, makeTls } from "../../src/index.ts"
+import { loadIssuer } from "../../../src/grpc/certificates/index.ts"
+import { connectionProblem } from "../../../src/grpc/tls/connectionProblem.ts"
+import { makeTls } from "../../../src/grpc/tls/Tls.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-bundle-"))
 afterAll(() => rmSync(folder, { recursive: true }))

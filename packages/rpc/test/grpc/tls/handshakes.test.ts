@@ -6,8 +6,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { health, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { loadIssuer } from "../../src/certificates/index.ts"
-import { makeGrpcChannel, makeTls, Security } from "../../src/index.ts"
+import { loadIssuer } from "../../../src/grpc/certificates/index.ts"
+import { makeGrpcChannel } from "../../../src/grpc/GrpcChannel.ts"
+import { makeTls, Security } from "../../../src/grpc/tls/Tls.ts"
 
 const folder = mkdtempSync(join(tmpdir(), "reefkv-handshakes-"))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -3,8 +3,8 @@ import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "nod
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
-import { loadIssuer } from "../../src/certificates/index.ts"
-import { makeTls } from "../../src/index.ts"
+import { loadIssuer } from "../../../src/grpc/certificates/index.ts"
+import { makeTls } from "../../../src/grpc/tls/Tls.ts"
 
 test("a certificate's file that cannot be looked at changes nothing, and later changes are noticed", async () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-tls-"))

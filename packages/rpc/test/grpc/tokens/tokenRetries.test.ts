@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
-import { GrpcCode, GrpcError } from "../../src/index.ts"
-import { TokenRetries } from "../../src/internal/index.ts"
+import { GrpcCode, GrpcError } from "../../../src/grpc/GrpcStatus.ts"
+import { TokenRetries } from "../../../src/grpc/tls/TokenRetries.ts"
 
 const renew = Effect.sync(() => {})
 

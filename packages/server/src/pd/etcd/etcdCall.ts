@@ -5,8 +5,7 @@
  * Source: etcd `api/v3rpc/rpctypes/error.go`, `server/etcdserver/api/v3rpc/header.go`.
  */
 
-import { type Binding, GrpcCode, type Outbound, type Reply } from "@reefkv/grpc"
-import { reservedUnary } from "@reefkv/grpc/internal"
+import { type Binding, GrpcCode, type Outbound, type Reply, reservedUnary } from "@reefkv/rpc"
 import { EtcdRefusal, type EtcdRefusalReason, type SchedulerError } from "@reefkv/scheduler"
 import type { etcdserverpb, Method } from "@reefkv/wire"
 import { Cause, Effect, Exit } from "effect"

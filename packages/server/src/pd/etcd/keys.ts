@@ -1,6 +1,6 @@
 /** etcd's keys: `etcdserverpb.KV`. */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { services } from "@reefkv/wire"
 import type { PdContext } from "../pdCall.ts"
 import { etcdUnary } from "./etcdCall.ts"

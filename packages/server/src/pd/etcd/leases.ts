@@ -3,7 +3,7 @@
  * stream, which also renews all other leases of the client.
  */
 
-import { type Binding, bidi } from "@reefkv/grpc"
+import { type Binding, bidi } from "@reefkv/rpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -5,7 +5,7 @@
  * UNIMPLEMENTED.
  */
 
-import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, unary } from "@reefkv/rpc"
 import { etcdBytesMax, type SchedulerServiceShape } from "@reefkv/scheduler"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

@@ -1,6 +1,6 @@
 /** `etcdserverpb.Cluster/MemberList`, from which a Go client takes its endpoints. */
 
-import type { Binding } from "@reefkv/grpc"
+import type { Binding } from "@reefkv/rpc"
 import { schedulerError } from "@reefkv/scheduler"
 import { etcdserverpb, services } from "@reefkv/wire"
 import { Effect } from "effect"

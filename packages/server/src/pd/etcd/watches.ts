@@ -6,7 +6,7 @@
  * after which clients reconnect and resume. Any other status would end their watches permanently.
  */
 
-import { type Binding, bidi } from "@reefkv/grpc"
+import { type Binding, bidi } from "@reefkv/rpc"
 import { services } from "@reefkv/wire"
 import type { PdContext } from "../pdCall.ts"
 import { etcdHeader } from "./etcdCall.ts"

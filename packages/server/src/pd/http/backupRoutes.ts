@@ -6,7 +6,7 @@ import {
   type FolderSample,
   parseBackupReport,
   parseFolderCheck
-} from "@reefkv/wire/internal/backupReport"
+} from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Family, gauge } from "../../monitoring/prometheus.ts"
 import { json } from "../../port/HttpServer.ts"

@@ -4,6 +4,8 @@
  */
 import {
   type ClusterStatus,
+  isFragile,
+  isOnOneMachine,
   isRisk,
   type Problem,
   type RegionStatus,
@@ -13,9 +15,8 @@ import {
   type StoreStatus,
   schedulerNames
 } from "@reefkv/scheduler"
-import { isFragile, isOnOneMachine } from "@reefkv/scheduler/internal/health"
+import type { BackupReport } from "@reefkv/wire"
 import { metapb, type pdpb } from "@reefkv/wire"
-import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import { Effect } from "effect"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { diskOf } from "../../monitoring/diskOf.ts"

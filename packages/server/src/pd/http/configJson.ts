@@ -1,13 +1,14 @@
 /** The scheduler's settings in PD's HTTP API. Their names and values come from the table of configuration keys. */
+
+import type { SchedulerConfig } from "@reefkv/scheduler"
+import { Result } from "effect"
 import {
   findSetting,
   type RuntimeSetting,
   runtimeSettings,
   settingFromJson,
   settingToJson
-} from "@reefkv/config/internal"
-import type { SchedulerConfig } from "@reefkv/scheduler"
-import { Result } from "effect"
+} from "../../config/runtimeSettings.ts"
 import { durationText } from "./regionJson.ts"
 
 /** Formats a setting as PD does: durations in Go's syntax, and labels as one comma-separated string. */

@@ -1,7 +1,8 @@
 /** Settings in PD's HTTP API. */
-import { withSettingNames } from "@reefkv/config/internal"
+
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect, Result } from "effect"
+import { withSettingNames } from "../../config/runtimeSettings.ts"
 import { CLUSTER_VERSION } from "../../contract/clusterVersion.ts"
 import { json } from "../../port/HttpServer.ts"
 import { get, jsonBody, post, type Route, refuse } from "../../port/Routes.ts"

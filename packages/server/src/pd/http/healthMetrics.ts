@@ -3,7 +3,7 @@
  * diagnosis.
  */
 import type { StoreStatus } from "@reefkv/scheduler"
-import { runningFaultKinds } from "@reefkv/scheduler/internal/health"
+import { runningFaultKinds } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
 import { type Family, gauge } from "../../monitoring/prometheus.ts"
 

@@ -2,19 +2,20 @@
  * `GET /metrics` of the scheduler, in Prometheus format. A metric with the same meaning as in PD has PD's name, others
  * begin with `reefkv_`. All values are read when requested.
  */
-import type { Tls } from "@reefkv/grpc"
+import type { Tls } from "@reefkv/rpc"
 import {
   type ClusterStatus,
+  kindsOfBothSeverities,
   type OperatorStatus,
   type Problem,
   problemSeverities,
   type RegionStatus,
   type SchedulerConfig,
-  type StoreStatus
+  type StoreStatus,
+  unfoldProblems
 } from "@reefkv/scheduler"
-import { kindsOfBothSeverities, unfoldProblems } from "@reefkv/scheduler/internal/health"
+import type { BackupReport } from "@reefkv/wire"
 import { metapb, type StoreId } from "@reefkv/wire"
-import type { BackupReport } from "@reefkv/wire/internal/backupReport"
 import type { MemberRow } from "../../contract/dashboard.ts"
 import { diskOf } from "../../monitoring/diskOf.ts"
 import { leadershipMetrics } from "../../monitoring/leadershipMetrics.ts"

@@ -1,5 +1,5 @@
 /** The scheduler's status, health checks and metrics. */
-import type { Tls } from "@reefkv/grpc"
+import type { Tls } from "@reefkv/rpc"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Effect } from "effect"
 import { type Family, PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"

@@ -1,8 +1,7 @@
 /** Regions and stores in PD's HTTP API. Names and units are PD's, for pd-ctl and dashboards. */
 
 import type { RegionStatus, StoreStatus } from "@reefkv/scheduler"
-import { metapb, type pdpb } from "@reefkv/wire"
-import { shortSizeText } from "@reefkv/wire/internal"
+import { metapb, type pdpb, shortSizeText } from "@reefkv/wire"
 import { diskOf } from "../../monitoring/diskOf.ts"
 
 const MIB = 1024 * 1024

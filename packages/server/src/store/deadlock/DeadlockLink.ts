@@ -6,7 +6,7 @@
  * a stream breaks or the leader changes. The number of lock waits bounds the reports.
  */
 import type { SchedulerClientService } from "@reefkv/core"
-import type { GrpcChannel, GrpcError, RequestStream } from "@reefkv/grpc"
+import type { GrpcChannel, GrpcError, RequestStream } from "@reefkv/rpc"
 import type { DeadlockDetector, WaitForEntry } from "@reefkv/storage"
 import { deadlock, EMPTY, kvrpcpb, type StoreId, services } from "@reefkv/wire"
 import { Deferred, Effect, Latch, Schedule, type Scope } from "effect"

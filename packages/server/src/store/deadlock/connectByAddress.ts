@@ -1,5 +1,5 @@
 /** Connects to stores over gRPC, at the addresses that the scheduler knows. */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import { Effect } from "effect"
 import type { AddressBook } from "../transport/AddressBook.ts"
 import type { ConnectToStore } from "./DeadlockLink.ts"

@@ -6,7 +6,7 @@
  * The response may be based on outdated waits. A transaction is then rolled back and retried unnecessarily.
  */
 import type { RouterService } from "@reefkv/core"
-import { type Binding, bidi, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
+import { type Binding, bidi, GrpcCode, type Inbound, type Sink } from "@reefkv/rpc"
 import { lockWaitMsMax, WaitGraph } from "@reefkv/storage"
 import { deadlock, EMPTY, services } from "@reefkv/wire"
 

@@ -1,7 +1,6 @@
 /** core's SchedulerClient over gRPC. Closing the layer's scope closes all connections; open calls fail as `unavailable`. */
 import { SchedulerClient, type SchedulerClientService } from "@reefkv/core"
-import { makeGrpcChannel } from "@reefkv/grpc"
-import { makePdConnection } from "@reefkv/pd-client"
+import { makeGrpcChannel, makePdConnection } from "@reefkv/rpc"
 import { Effect, Layer, type Scope } from "effect"
 import { schedulerClientOver } from "./schedulerClientOver.ts"
 

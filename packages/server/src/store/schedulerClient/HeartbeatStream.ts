@@ -10,8 +10,7 @@
  * once if the scheduler is a group (`onReopened`).
  */
 
-import type { GrpcError, RequestStream } from "@reefkv/grpc"
-import type { PdConnection } from "@reefkv/pd-client"
+import type { GrpcError, PdConnection, RequestStream } from "@reefkv/rpc"
 import { type pdpb, type RegionId, services } from "@reefkv/wire"
 import { Clock, Deferred, Duration, Effect, Latch, Queue, Schedule, type Scope, Stream } from "effect"
 

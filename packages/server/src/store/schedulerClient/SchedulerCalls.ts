@@ -5,16 +5,17 @@
  * `unavailable`, and the store retries later. A call that must not run twice is resent only if the first member has
  * explicitly refused it, because after a lost connection it is unknown whether the call was processed.
  */
-import { GrpcCode, type GrpcError } from "@reefkv/grpc"
 import {
   foreignMember,
+  GrpcCode,
+  type GrpcError,
   isNotLeader,
   isTransient,
   isWrongCluster,
   type NoLeader,
   type PdConnection,
   type PdLeader
-} from "@reefkv/pd-client"
+} from "@reefkv/rpc"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
 import type { Method, pdpb } from "@reefkv/wire"
 import { Effect, Result } from "effect"

@@ -3,9 +3,9 @@
  * operator steps share one stream.
  */
 import type { SchedulerClientService } from "@reefkv/core"
-import type { PdConnection } from "@reefkv/pd-client"
+import type { PdConnection } from "@reefkv/rpc"
+import type { Notice } from "@reefkv/scheduler"
 import { type SchedulerError, schedulerError } from "@reefkv/scheduler"
-import type { Notice } from "@reefkv/scheduler/internal"
 import { composeTimestamp, pdpb, services } from "@reefkv/wire"
 import { Clock, Effect, type Scope } from "effect"
 import { PortAccess } from "../../access/PortAccess.ts"

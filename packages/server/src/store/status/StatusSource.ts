@@ -2,11 +2,12 @@
 
 import type { RouterService, StoreConfig } from "@reefkv/core"
 import type { EngineService, RaftLogService } from "@reefkv/engine"
-import type { GrpcServerStats, Tls } from "@reefkv/grpc"
+import type { GrpcServerStats, Tls } from "@reefkv/rpc"
 import type { Storage } from "@reefkv/storage"
 import type { ApiVersion, ClusterId } from "@reefkv/wire"
 import type { ProcessEvents } from "../../events/ProcessEvent.ts"
-import type { RequestTimes, StoreHealth } from "../tikv/index.ts"
+import type { RequestTimes } from "../tikv/RequestTimes.ts"
+import type { StoreHealth } from "../tikv/StoreHealth.ts"
 
 /** All values are read when they are requested. */
 export interface StatusSource {

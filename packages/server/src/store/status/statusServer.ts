@@ -3,9 +3,8 @@
  * the parts of /config that TiKV's test suites read, are the same as in TiKV.
  */
 import type { PeerProgress } from "@reefkv/core"
-import type { ListenError } from "@reefkv/grpc"
-import { compareBytes, fromHex } from "@reefkv/wire"
-import { messageOf } from "@reefkv/wire/internal"
+import type { ListenError } from "@reefkv/rpc"
+import { compareBytes, fromHex, messageOf } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { refusalOfCall } from "../../access/guardBindings.ts"
 import { PortAccess } from "../../access/PortAccess.ts"

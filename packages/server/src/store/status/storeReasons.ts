@@ -1,8 +1,7 @@
 /** Why a store is not ready. */
 
-import { roomOnDisk } from "@reefkv/engine"
-import { reserveOf } from "@reefkv/engine/internal"
-import { ownFaults } from "@reefkv/scheduler/internal/health"
+import { reserveOf, roomOnDisk } from "@reefkv/engine"
+import { ownFaults } from "@reefkv/scheduler"
 import { readiness } from "../../monitoring/readiness.ts"
 import type { HttpResponse } from "../../port/HttpServer.ts"
 import type { StatusSource } from "./StatusSource.ts"

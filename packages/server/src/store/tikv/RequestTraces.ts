@@ -10,7 +10,7 @@
  * The client decides which requests are traced: `traceparent` (W3C Trace Context) is in the metadata of their calls.
  */
 import type { WriteTrace } from "@reefkv/core"
-import { type Call, parseTraceparent, TraceLimit } from "@reefkv/grpc"
+import { type Call, parseTraceparent, TraceLimit } from "@reefkv/rpc"
 import type { StorageClocks } from "@reefkv/storage"
 import { Context, Exit, Option, type Tracer } from "effect"
 

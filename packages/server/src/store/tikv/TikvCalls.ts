@@ -3,10 +3,9 @@
  * /metrics.
  */
 import type { RouterService } from "@reefkv/core"
-import type { Call } from "@reefkv/grpc"
+import type { Call } from "@reefkv/rpc"
 import type { Storage, StorageClocks } from "@reefkv/storage"
-import type { ClusterId, kvrpcpb } from "@reefkv/wire"
-import type { ReplyLimit } from "@reefkv/wire/internal/replies"
+import type { ClusterId, kvrpcpb, ReplyLimit } from "@reefkv/wire"
 import type { Clients } from "../../access/Clients.ts"
 import type { ForwardTargets } from "./forwarding/ForwardTargets.ts"
 import { noForwardTargets } from "./forwarding/noForwardTargets.ts"

@@ -4,7 +4,7 @@
  * error reply of its own.
  */
 
-import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, unary } from "@reefkv/rpc"
 import { services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 import { batchCommandsBinding } from "./batchCommands.ts"

@@ -2,7 +2,7 @@
  * `cdcpb.ChangeData/EventFeed`: the store's change feed, for the client's watches and for TiCDC. The feed itself is in
  * `packages/storage/src/feed`. `EventFeedV2` is the same here: both accept a region more than once, with different request ids.
  */
-import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/grpc"
+import { type Binding, bidi, type Call, type Flow, GrpcCode, type Inbound, type Sink } from "@reefkv/rpc"
 import type { FeedInput } from "@reefkv/storage"
 import { cdcpb, type KeyRange, services } from "@reefkv/wire"
 import type { Client } from "../../access/Client.ts"

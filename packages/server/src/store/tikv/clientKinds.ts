@@ -1,6 +1,6 @@
 /** Identifies the kind of client from the headers of a call: one of TiKV's clients, or ReefKV's own client. */
-import type { Call } from "@reefkv/grpc"
-import { drainHeader } from "@reefkv/grpc/internal"
+import type { Call } from "@reefkv/rpc"
+import { drainHeader } from "@reefkv/rpc"
 
 /** The gRPC library of a client, as its user agent names it. */
 export type GrpcLibrary = "grpc-go" | "grpc-java" | "tonic"

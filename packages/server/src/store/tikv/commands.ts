@@ -3,11 +3,10 @@
  * not served gets an error reply, because a status would end the stream and fail all other commands.
  */
 
-import { RECEIVE_BYTES_MAX } from "@reefkv/grpc"
-import type { BatchReply, BatchRequest, ReplyInstead } from "@reefkv/storage"
-import type { ScanCaller } from "@reefkv/storage/internal"
+import { RECEIVE_BYTES_MAX } from "@reefkv/rpc"
+import type { BatchReply, BatchRequest, ReplyInstead, ScanCaller } from "@reefkv/storage"
+import type { Reservation } from "@reefkv/wire"
 import { coprocessor, kvrpcpb, requestTooLarge } from "@reefkv/wire"
-import type { Reservation } from "@reefkv/wire/internal/replies"
 import type { Client } from "../../access/Client.ts"
 import { deniedReply } from "./keyAccess.ts"
 import type { RequestContext, TikvCalls } from "./TikvCalls.ts"

@@ -1,6 +1,6 @@
 /** The part of `debugpb.Debug`, TiKV's service for tikv-ctl, that this store answers. */
 import type { RouterService } from "@reefkv/core"
-import { type Binding, GrpcCode, unary } from "@reefkv/grpc"
+import { type Binding, GrpcCode, unary } from "@reefkv/rpc"
 import { debugpb, epochOf, services } from "@reefkv/wire"
 import { untilAnswered } from "./unaryCommands.ts"
 

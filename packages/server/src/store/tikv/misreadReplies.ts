@@ -14,10 +14,9 @@
  * Source: client-go `txnkv/transaction/{commit,prewrite}.go` and `rawkv/rawkv.go`; client-java `RegionStoreClient` and
  * `RegionErrorHandler`; client-rust `src/raw/client.rs` and `src/request/plan.rs`.
  */
-import { type Call, GrpcCode, type Reply } from "@reefkv/grpc"
+import { type Call, GrpcCode, type Reply } from "@reefkv/rpc"
 import type { BatchReply } from "@reefkv/storage"
-import { errorpb, kvrpcpb, REPLY_TOO_LARGE } from "@reefkv/wire"
-import { encodedListOf } from "@reefkv/wire/internal"
+import { encodedListOf, errorpb, kvrpcpb, REPLY_TOO_LARGE } from "@reefkv/wire"
 import { type GrpcLibrary, isOwnClient, libraryOf } from "./clientKinds.ts"
 
 interface Response {

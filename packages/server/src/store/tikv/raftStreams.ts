@@ -6,7 +6,7 @@
  * sender asks the scheduler for the address again.
  */
 import type { RouterService, SnapshotRefused } from "@reefkv/core"
-import { type Binding, clientStream, type Flow, GrpcCode, type Inbound, type Reply } from "@reefkv/grpc"
+import { type Binding, clientStream, type Flow, GrpcCode, type Inbound, type Reply } from "@reefkv/rpc"
 import { type ClusterId, type raft_serverpb, services } from "@reefkv/wire"
 import { Cause, Effect, FiberSet, Queue, type Scope, Stream } from "effect"
 import { wrongCluster } from "../transport/clusterHeader.ts"

@@ -1,6 +1,6 @@
 /** The service `recoverypb.Recovery`: for `ctl unsafe`, when regions have lost their quorum for good. */
 import type { RecoveryAnswer, RecoveryRequest, RouterService, SchedulerClientService } from "@reefkv/core"
-import { type Binding, GrpcCode, GrpcError, makeEffectBinder } from "@reefkv/grpc"
+import { type Binding, GrpcCode, GrpcError, makeEffectBinder } from "@reefkv/rpc"
 import { type ClusterId, copyBytes, metapb, recoverypb, services } from "@reefkv/wire"
 import { Effect, type Scope } from "effect"
 

@@ -4,8 +4,7 @@
  * ReefKV's own clients of every release keep the store's usual limit, because they shrink their pages when a reply is
  * refused.
  */
-import type { MemoryPlan } from "@reefkv/wire/internal/memory"
-import type { ReplyLimit } from "@reefkv/wire/internal/replies"
+import type { MemoryPlan, ReplyLimit } from "@reefkv/wire"
 
 /**
  * The limit as a multiple of the cache size, which gives 192 MiB without the setting `memory`. That fits a whole region

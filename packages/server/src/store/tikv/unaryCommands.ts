@@ -3,10 +3,8 @@
  * that BatchCommands does not support.
  */
 
-import { type Binding, GrpcCode, type Outbound, unary } from "@reefkv/grpc"
-import { forwardedRead } from "@reefkv/grpc/internal"
-import { type Command, type CommandRequest, everyCommand } from "@reefkv/storage"
-import { cancelScanWaits, scanCaller } from "@reefkv/storage/internal"
+import { type Binding, forwardedRead, GrpcCode, type Outbound, unary } from "@reefkv/rpc"
+import { type Command, type CommandRequest, cancelScanWaits, everyCommand, scanCaller } from "@reefkv/storage"
 import { isOwnClient } from "./clientKinds.ts"
 import { denialOf } from "./keyAccess.ts"
 import { replyForClient } from "./misreadReplies.ts"

@@ -4,7 +4,7 @@
  * may have the same store, region and peer ids. A stream without the header is accepted, because TiKV and earlier
  * releases send none.
  */
-import type { Call } from "@reefkv/grpc"
+import type { Call } from "@reefkv/rpc"
 import type { ClusterId } from "@reefkv/wire"
 
 const clusterHeader = "reefkv-cluster-id"

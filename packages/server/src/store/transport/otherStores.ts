@@ -1,5 +1,5 @@
 /** Single calls to other stores, over one connection to each. A connection is closed after a failed call, and when it is idle. */
-import { makeGrpcChannel } from "@reefkv/grpc"
+import { makeGrpcChannel } from "@reefkv/rpc"
 import type { OtherStores } from "@reefkv/storage"
 import type { StoreId } from "@reefkv/wire"
 import { Effect, RcMap, type Scope } from "effect"

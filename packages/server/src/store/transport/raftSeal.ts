@@ -8,7 +8,7 @@
  * TCP's checksum has only 16 bits, and TLS is optional. The checksum is not in each entry, because TiKV's entries have
  * none.
  */
-import type { Call } from "@reefkv/grpc"
+import type { Call } from "@reefkv/rpc"
 import { type Codec, sealed, services, WireError } from "@reefkv/wire"
 
 const sealHeader = "reefkv-seal"

@@ -9,10 +9,8 @@
  * If the sender cancels, a receiver on Bun may see a normal end of the stream. So a snapshot is complete only if its
  * end chunk has arrived. Source: tikv `src/server/snap.rs`.
  */
-import { TransportError } from "@reefkv/core"
-import { StallTimer } from "@reefkv/core/internal"
-import { connectTcp, GrpcCode, type GrpcError, openRequestLink } from "@reefkv/grpc"
-import { frameRequest } from "@reefkv/grpc/internal"
+import { StallTimer, TransportError } from "@reefkv/core"
+import { connectTcp, frameRequest, GrpcCode, type GrpcError, openRequestLink } from "@reefkv/rpc"
 import { type ClusterId, EMPTY, type raft_serverpb } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Latch, type Scope, Stream } from "effect"
 import { parseAddress } from "../../port/OnePort.ts"

@@ -1,12 +1,14 @@
 /** Deadlocks between transactions that wait on different stores, over real sockets. */
 import { expect, test } from "bun:test"
 import type { SchedulerClientService } from "@reefkv/core"
-import { makeGrpcServer } from "@reefkv/grpc"
+import { makeGrpcServer } from "@reefkv/rpc"
 import { deadlock, type kvrpcpb, metapb } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { connectByAddress, deadlockBinding, makeDeadlockLink } from "../../../src/store/deadlock/index.ts"
-import { makeAddressBook } from "../../../src/store/transport/index.ts"
+import { connectByAddress } from "../../../src/store/deadlock/connectByAddress.ts"
+import { makeDeadlockLink } from "../../../src/store/deadlock/DeadlockLink.ts"
+import { deadlockBinding } from "../../../src/store/deadlock/deadlockService.ts"
+import { makeAddressBook } from "../../../src/store/transport/AddressBook.ts"
 import { bytes, run } from "../../support/store.ts"
 
 /** Two stores with the service, a scheduler that names one of them as leader of the first region, and links to it. */

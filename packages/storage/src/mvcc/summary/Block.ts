@@ -4,8 +4,7 @@
  * converted by `mapKey`, because strings are small and compare fast.
  */
 import { type ReadView, versionBytes } from "@reefkv/engine"
-import { EMPTY } from "@reefkv/wire"
-import { mapKeyOfPrefix, newBytes } from "@reefkv/wire/internal"
+import { EMPTY, mapKeyOfPrefix, newBytes } from "@reefkv/wire"
 import { visibleAt } from "../versionRows.ts"
 
 export interface Block {

@@ -2,7 +2,7 @@
  * Builds a summary block (Block.ts) from the keys that a scan passes. Most scans keep no block, so the builder
  * postpones copying and decoding until `build`.
  */
-import { RowCursor } from "@reefkv/engine/internal"
+import { RowCursor } from "@reefkv/engine"
 import { mapKey, timestampOf } from "@reefkv/wire"
 import { afterVersions, isNewerThan, isPutAt, storedAt } from "../versionRows.ts"
 import { type Block, type BlockLimits, isWorthListing, nameIn } from "./Block.ts"

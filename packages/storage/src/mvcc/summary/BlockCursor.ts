@@ -2,10 +2,8 @@
  * Guides one scan through the summary blocks (Block.ts) of its range, and builds new blocks from the rows that the scan
  * reads between them.
  */
-import type { ReadView } from "@reefkv/engine"
-import type { RowCursor } from "@reefkv/engine/internal"
-import { type KeyRange, mapKey } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import type { ReadView, RowCursor } from "@reefkv/engine"
+import { firstNotBelow, type KeyRange, mapKey } from "@reefkv/wire"
 import type { MvccRead } from "../read.ts"
 import { type Block, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Block.ts"
 import { BlockBuilder } from "./BlockBuilder.ts"

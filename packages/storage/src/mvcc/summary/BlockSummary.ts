@@ -12,8 +12,7 @@
  */
 import type { WriteCommand, WriteObserver } from "@reefkv/core"
 import { versionBytes } from "@reefkv/engine"
-import { mapKey, type RegionId, timestampOf } from "@reefkv/wire"
-import { firstNotBelow } from "@reefkv/wire/internal"
+import { firstNotBelow, mapKey, type RegionId, timestampOf } from "@reefkv/wire"
 import {
   type Block,
   type BlockLimits,

@@ -1,5 +1,5 @@
 /** The bytes of one file: those that reads see, those that are durable, and the changes between the two. */
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 
 /** Which unsynced changes of a file survive. With `sizes`, the file has its new size without its new bytes. */
 export type KeptBytes = "none" | "sizes" | "whole-files" | "sectors" | "all"

@@ -1,7 +1,7 @@
 /** A file system that records what is synced. A sync of a file covers its bytes and size. Only a sync of a folder covers its names. */
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
-import type { Rng } from "@reefkv/sim/rng"
+import type { Rng } from "@reefkv/sim"
 import { CachedFile, type KeptBytes } from "./CachedFile.ts"
 import type { DiskEvent } from "./DiskEvent.ts"
 

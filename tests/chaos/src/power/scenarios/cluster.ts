@@ -1,6 +1,6 @@
 /** Nodes that all lose power at the same moment: at their first start, during splits, and while one applies a snapshot. */
 import { ok } from "node:assert"
-import { awaitCondition, storeEvents, storeRegions } from "@reefkv/process/testing"
+import { awaitCondition, storeEvents, storeRegions } from "@reefkv/node/testing"
 import type { ClusterOptions, DatabaseEvent } from "reefkv"
 import { ctl } from "./ctl.ts"
 import type { Check, Sandbox, Scenario, Scenarios, Step } from "./Scenario.ts"

@@ -1,7 +1,7 @@
 import { ok } from "node:assert"
 import { join } from "node:path"
 
-const program = join(import.meta.dirname, "../../../../apps/ctl/src/main.ts")
+const program = join(import.meta.dirname, "../../../../../apps/ctl/src/main.ts")
 
 /** Runs `reefkv ctl`. Rejects with its output if it fails. */
 export const ctl = async (...args: ReadonlyArray<string>): Promise<void> => {

@@ -1,5 +1,5 @@
 /** One random program on one release: its database, its random choices, and the record of its steps. */
-import { Rng } from "../../../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../../../packages/sim/src/world/Rng.ts"
 import { neverEnds, type Step, type Trace } from "../Trace.ts"
 import { openInWay } from "./openInWay.ts"
 import { Recorder } from "./Recorder.ts"

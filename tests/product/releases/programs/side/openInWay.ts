@@ -27,7 +27,7 @@ export const openInWay = async (reefkv, given: object, stack: AsyncDisposableSta
     await startOwner(directory, stack)
     return reefkv.open(directory, options)
   }
-  const { freeAddresses, steadyLeaderFlags } = await import("@reefkv/process/testing")
+  const { freeAddresses, steadyLeaderFlags } = await import("@reefkv/node/testing")
   const peers = freeAddresses(1)
   const cluster = { host: peers[0], peers, settings: steadyLeaderFlags, startTimeoutMs: timeoutMs }
   return reefkv.open(directory, { ...options, cluster })

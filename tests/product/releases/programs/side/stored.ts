@@ -1,6 +1,7 @@
 /** Reads all keys of a database as bytes, below the code that a comparison tests. */
-import { decodeRow, decodeValue, encodeValue } from "../../../../../format/src/index.ts"
-import { unpackAny } from "../../../../../format/src/key.ts"
+
+import { unpackAny } from "../../../../../packages/database/src/format/key.ts"
+import { decodeRow, decodeValue, encodeValue } from "../../../../../packages/database/src/index.ts"
 import { show } from "./show.ts"
 import { isRealTime } from "./way.ts"
 

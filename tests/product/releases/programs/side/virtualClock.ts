@@ -6,7 +6,7 @@
  * A process on real time (way.ts) keeps its timers and its randomness.
  */
 import { setSystemTime } from "bun:test"
-import { Rng } from "../../../../../sim-world/src/world/Rng.ts"
+import { Rng } from "../../../../../packages/sim/src/world/Rng.ts"
 import { isRealTime } from "./way.ts"
 
 const startMs = Date.UTC(2027, 0, 1)

@@ -2,7 +2,7 @@
  * The load that the workloads `rows`, `indexes` and `migrations` share: processes write and audit the collection until
  * the run is over.
  */
-import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/format"
+import { indexOf, join, packKey, rowsOf, shapeKey } from "@reefkv/database"
 import { CollectionError, type Database } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { below, isFault, sleep } from "../calls.ts"

@@ -1,5 +1,5 @@
 /** Calls each method that writes rows, with random arguments, and enters the calls and their outcomes in the ledger. */
-import { msOf } from "@reefkv/format"
+import { msOf } from "@reefkv/database"
 import { CollectionError, type Database, type PutOptions } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { below, isFault, oneOf, rollBack } from "../calls.ts"

@@ -1,5 +1,5 @@
 /** Reads the collection in one snapshot. It compares the rows with the ledger, and each search with the rows. */
-import { msOf } from "@reefkv/format"
+import { msOf } from "@reefkv/database"
 import type { Database, List, TableReader } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"
 import { below, oneOf } from "../calls.ts"

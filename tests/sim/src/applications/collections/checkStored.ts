@@ -15,7 +15,7 @@ import {
   tuplesWith,
   unpackKey,
   withoutGuards
-} from "@reefkv/format/internal"
+} from "@reefkv/database"
 import { mapKey } from "@reefkv/wire"
 import type { Database } from "reefkv"
 import type { ApplicationRun } from "../Application.ts"

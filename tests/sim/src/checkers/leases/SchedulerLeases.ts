@@ -2,7 +2,7 @@
  * Checks that no two schedulers would issue timestamps: a member must not serve by its lease once another member leads
  * a later term.
  */
-import type { Checker, Cluster, Host } from "@reefkv/sim-world/internal"
+import type { Checker, Cluster, Host } from "@reefkv/sim"
 import type { raft_serverpb } from "@reefkv/wire"
 import { isFromLeader } from "./messages.ts"
 

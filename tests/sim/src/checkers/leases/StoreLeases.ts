@@ -9,7 +9,7 @@
  * which keeps the check cheap.
  */
 import type { ReadDone, StoreEvent } from "@reefkv/core"
-import type { Checker, Cluster, RunningStore, SimStore } from "@reefkv/sim-world/internal"
+import type { Checker, Cluster, RunningStore, SimStore } from "@reefkv/sim"
 import { compareBytes, epochOf, formatRegion, type metapb, overlaps } from "@reefkv/wire"
 
 /** A leader that must not read `key` by its lease. */

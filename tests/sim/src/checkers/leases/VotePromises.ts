@@ -8,7 +8,7 @@
  * Only messages are observed, so the rule holds across restarts and the replacement of a peer by a split.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { Checker, Cluster, Host } from "@reefkv/sim-world/internal"
+import type { Checker, Cluster, Host } from "@reefkv/sim"
 import { equalBytes, eraftpb, type raft_serverpb } from "@reefkv/wire"
 import { isFromLeader } from "./messages.ts"
 

@@ -2,7 +2,7 @@
  * The checkers of leases. A wrong read needs a reader at the right moment, so these check its causes after every step.
  * They draw no random numbers and send no requests, so a run is the same with and without them.
  */
-import type { Cluster } from "@reefkv/sim-world/internal"
+import type { Cluster } from "@reefkv/sim"
 import { SchedulerLeases } from "./SchedulerLeases.ts"
 import { StoreLeases } from "./StoreLeases.ts"
 import { VotePromises } from "./VotePromises.ts"

@@ -4,8 +4,8 @@
  * runs one operation at a time and writes each of its keys only once, so a request that arrives late cannot change what
  * it has recorded.
  */
-import type { KvError, RawClientService, TxnClientService } from "@reefkv/network-client/internal"
-import { makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
+import type { KvError, RawClientService, TxnClientService } from "@reefkv/client"
+import { makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim"
 import { services } from "@reefkv/wire"
 import { Effect, Schedule, Stream } from "effect"
 import type { Run } from "../../Run.ts"

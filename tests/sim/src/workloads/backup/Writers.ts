@@ -2,9 +2,8 @@
  * Two machines that write backups to one archive. The machines are killed, paused and resumed, and the archive has
  * failures and outages.
  */
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { clusterEndpoint, dataOf, runWriter, type WriterOptions } from "@reefkv/backup/internal"
-import { Host, makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim-world/internal"
+import { clusterEndpoint, dataOf, makeMemoryArchive, runWriter, type WriterOptions } from "@reefkv/backup"
+import { Host, makeSimClient, makeSimTxnClient, type Rng } from "@reefkv/sim"
 import { Console, Effect, Schedule, type Scope } from "effect"
 import type { Run } from "../../Run.ts"
 

@@ -2,8 +2,7 @@
  * Restores the final archive of a run and copies of it from earlier moments, and compares the results with what the
  * database contained. A "sight" is one snapshot that Witness.ts has recorded.
  */
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { readTimeline, restoreAt, type Timeline, verifyArchive } from "@reefkv/backup/internal"
+import { makeMemoryArchive, readTimeline, restoreAt, type Timeline, verifyArchive } from "@reefkv/backup"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Commit } from "../../checkers/commits.ts"

@@ -2,7 +2,7 @@
  * A continuous backup follows a cluster whose regions split and merge, whose leaders change, and whose stores are killed.
  * Writers.ts has the faults of the backup itself, Witness.ts records what the database had, and checkArchive.ts restores it.
  */
-import { Host, Rng } from "@reefkv/sim-world/internal"
+import { Host, Rng } from "@reefkv/sim"
 import { Effect, Exit, Scope } from "effect"
 import { commitsOf } from "../../checkers/commits.ts"
 import type { Run } from "../../Run.ts"

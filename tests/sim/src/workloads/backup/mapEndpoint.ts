@@ -2,7 +2,7 @@
  * A restore target that stores the data in maps. The real targets have their own tests, and a second cluster would
  * double the cost of a run.
  */
-import type { BackupEndpoint } from "@reefkv/backup/internal"
+import type { BackupEndpoint } from "@reefkv/backup"
 import { compareBytes } from "@reefkv/wire"
 import { Effect } from "effect"
 import { decodeUtf8 } from "./Witness.ts"

@@ -2,20 +2,24 @@
  * Simulates a container without a persistent volume. It runs an in-memory embedded store with `restoreIfEmpty`, and a
  * program that writes to the store.
  */
-import { type Archive, ArchiveError, type MemoryArchive, makeMemoryArchive, within } from "@reefkv/archive/internal"
 import {
+  type Archive,
+  ArchiveError,
   type BackupEndpoint,
   embeddedEndpoint,
   Handover,
   keepBackup,
+  type MemoryArchive,
+  makeMemoryArchive,
   restoreIfEmpty,
-  type Tuning
-} from "@reefkv/backup/internal"
+  type Tuning,
+  within
+} from "@reefkv/backup"
 import { type Clients, KvError } from "@reefkv/client"
-import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded/internal"
+import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
 import { MachineTime } from "@reefkv/scheduler"
-import { Host, type Rng } from "@reefkv/sim-world/internal"
+import { Host, type Rng } from "@reefkv/sim"
 import { Effect, Option, Stream } from "effect"
 import type { Run } from "../../Run.ts"
 import { decodeUtf8 } from "../backup/Witness.ts"

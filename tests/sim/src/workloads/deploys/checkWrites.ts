@@ -1,6 +1,5 @@
 /** Restores the archive, and looks for every acknowledged write in it. */
-import { makeMemoryArchive, within } from "@reefkv/archive/internal"
-import { readBase, restoreAt, restoreBase } from "@reefkv/backup/internal"
+import { makeMemoryArchive, readBase, restoreAt, restoreBase, within } from "@reefkv/backup"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 import { mapEndpoint } from "../backup/mapEndpoint.ts"

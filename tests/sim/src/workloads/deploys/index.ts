@@ -3,7 +3,7 @@
  * the archive. In even seeds, the seed also selects the step at which the first container is killed, so that a range of
  * seeds covers a crash at each step of the first start.
  */
-import { Host } from "@reefkv/sim-world/internal"
+import { Host } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 import type { Workload } from "../../Workload.ts"

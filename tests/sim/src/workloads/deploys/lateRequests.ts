@@ -2,8 +2,8 @@
  * The network between a container and its archive. A request in it no longer depends on its sender: it can land after
  * the sender has died, during its pause, twice, or minutes late.
  */
-import { type Archive, ArchiveError, chunksOf, joinChunks } from "@reefkv/archive/internal"
-import type { Rng } from "@reefkv/sim-world/internal"
+import { type Archive, ArchiveError, chunksOf, joinChunks } from "@reefkv/backup"
+import type { Rng } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
 import type { Run } from "../../Run.ts"
 

@@ -3,7 +3,7 @@
  * expire, bursts of writes, and late requests (lateRequests.ts). Every container keeps checking that it shows whole
  * transactions, and every standby must catch up once the faults end.
  */
-import { Host } from "@reefkv/sim-world/internal"
+import { Host } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 import type { Workload } from "../../Workload.ts"

@@ -4,7 +4,7 @@
  * the Bystanders checker.
  */
 import type { Clients, KvError } from "@reefkv/client"
-import { Host, makeSimClients, type Operation, type SimStore } from "@reefkv/sim-world/internal"
+import { Host, makeSimClients, type Operation, type SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import type { Bystanders } from "../../checkers/Bystanders.ts"

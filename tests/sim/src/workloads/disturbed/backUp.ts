@@ -1,7 +1,6 @@
 /** A manual backup of the cluster, restored into maps. */
-import { makeMemoryArchive } from "@reefkv/archive/internal"
-import { clusterEndpoint, dataOf, readBase, restoreBase, writeBase } from "@reefkv/backup/internal"
-import { Host, makeSimClient, makeSimTxnClient } from "@reefkv/sim-world/internal"
+import { clusterEndpoint, dataOf, makeMemoryArchive, readBase, restoreBase, writeBase } from "@reefkv/backup"
+import { Host, makeSimClient, makeSimTxnClient } from "@reefkv/sim"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 import { mapEndpoint } from "../backup/mapEndpoint.ts"

@@ -2,7 +2,7 @@
  * Disturbances: temporary faults that destroy no data. Each entry defines the fault, and a limit on the replica moves
  * that it may cause.
  */
-import type { ReadFault, Rng, SimDisk, SimStore } from "@reefkv/sim-world/internal"
+import type { ReadFault, Rng, SimDisk, SimStore } from "@reefkv/sim"
 import { type End, type Fault, faults, killed, stopped } from "../faults.ts"
 import { bytesOf } from "../scenarios/steps.ts"
 import type { Callers } from "./Callers.ts"

@@ -8,7 +8,7 @@
  * - Every key can be read and written, a backup has the same values, and the history is linearizable.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import { Rng, type SimStore } from "@reefkv/sim-world/internal"
+import { Rng, type SimStore } from "@reefkv/sim"
 import { Bystanders } from "../../checkers/Bystanders.ts"
 import type { Run } from "../../Run.ts"
 import type { Workload } from "../../Workload.ts"

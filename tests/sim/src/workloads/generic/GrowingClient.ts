@@ -6,7 +6,7 @@
  *   idle ─begin─▶ writing ─(the round is over)─▶ idle ─clear─▶ clearing ─(all deletes acknowledged)─▶ idle
  */
 
-import type { Rng } from "@reefkv/sim-world/internal"
+import type { Rng } from "@reefkv/sim"
 import type { Run } from "../../Run.ts"
 import type { KvClient } from "../KvClient.ts"
 

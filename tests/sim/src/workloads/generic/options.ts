@@ -1,5 +1,5 @@
 /** The options of a generic run: its kinds of faults, and sizes and times that are drawn from the seed. */
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { drawOptions, type RunOptions } from "../options.ts"
 
 /**

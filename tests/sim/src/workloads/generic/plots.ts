@@ -1,6 +1,6 @@
 /** The scripted runs of TinyKV's tests. Each has five stores and five replicas, unless its options say otherwise. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { compareEnds, epochOf, equalBytes, formatRegion } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../scenarios/calm.ts"
 import { peerOn, type Steps } from "../scenarios/steps.ts"

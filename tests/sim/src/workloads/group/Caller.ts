@@ -2,10 +2,9 @@
  * A client of the scheduler group that does not look for the leader. It stays with one member until a call fails, and
  * sometimes switches at random. Followers and deposed leaders therefore get requests too.
  */
-import { type GrpcChannel, GrpcCode, type GrpcError, notConnected } from "@reefkv/grpc"
-import { isNotLeader } from "@reefkv/pd-client"
-import type { Host, Rng } from "@reefkv/sim-world/internal"
-import { memberChannel } from "@reefkv/sim-world/internal"
+import { type GrpcChannel, GrpcCode, type GrpcError, isNotLeader, notConnected } from "@reefkv/rpc"
+import type { Host, Rng } from "@reefkv/sim"
+import { memberChannel } from "@reefkv/sim"
 import { type Method, pdpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"

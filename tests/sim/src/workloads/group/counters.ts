@@ -1,6 +1,6 @@
 /** Clients of timestamps, ids and safe points. */
-import { pdClientOver } from "@reefkv/network-client/internal"
-import { connectToPd } from "@reefkv/sim-world/internal"
+import { pdClientOver } from "@reefkv/client"
+import { connectToPd } from "@reefkv/sim"
 import { composeTimestamp, services } from "@reefkv/wire"
 import { Effect, Fiber, Scope } from "effect"
 import { NeverFalls } from "../../checkers/NeverFalls.ts"

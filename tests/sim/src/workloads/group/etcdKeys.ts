@@ -2,8 +2,8 @@
  * Clients of the etcd key-value API, whose history must be linearizable, and a watch of all keys that moves from member
  * to member.
  */
-import type { RequestStream } from "@reefkv/grpc"
-import type { Operation } from "@reefkv/sim-world/internal"
+import type { RequestStream } from "@reefkv/rpc"
+import type { Operation } from "@reefkv/sim"
 import { etcdserverpb, type Method, type mvccpb, services } from "@reefkv/wire"
 import { NeverFalls } from "../../checkers/NeverFalls.ts"
 import type { Run } from "../../Run.ts"

@@ -1,5 +1,5 @@
 /** The random faults of a group of schedulers, besides the kills, restarts, partitions and clocks of ../faults.ts. */
-import type { Cluster, Host, Rng, SimGroup, SimMember } from "@reefkv/sim-world/internal"
+import type { Cluster, Host, Rng, SimGroup, SimMember } from "@reefkv/sim"
 import { type End, type Fault, none, stalled, stopped } from "../faults.ts"
 
 interface Target {

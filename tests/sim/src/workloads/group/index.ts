@@ -3,7 +3,7 @@
  * cluster has only one store, to keep a run cheap.
  */
 
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import type { Run } from "../../Run.ts"
 import type { Workload } from "../../Workload.ts"
 import { drawGroup, drawSmallOptions, type RunOptions } from "../options.ts"

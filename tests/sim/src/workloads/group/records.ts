@@ -4,7 +4,7 @@
  * scheduler's service directly.
  */
 import { idOfKeyspace } from "@reefkv/scheduler"
-import type { Operation } from "@reefkv/sim-world/internal"
+import type { Operation } from "@reefkv/sim"
 import { resource_manager, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"

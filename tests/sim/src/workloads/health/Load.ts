@@ -2,8 +2,8 @@
  * Runs transactions with the real client and its default settings. Each transaction also checks that its timestamp is
  * close to the true simulated time.
  */
-import type { Transaction } from "@reefkv/network-client/internal"
-import { epochUnixMs } from "@reefkv/sim-world/internal"
+import type { Transaction } from "@reefkv/client"
+import { epochUnixMs } from "@reefkv/sim"
 import { physicalMsOf } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Run } from "../../Run.ts"

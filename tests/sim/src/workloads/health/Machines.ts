@@ -3,7 +3,7 @@
  * on the product's measurements.
  */
 import type { Problem } from "@reefkv/scheduler"
-import type { Cluster, Frame, Host, SimGroup, SimMember, SimStore } from "@reefkv/sim-world/internal"
+import type { Cluster, Frame, Host, SimGroup, SimMember, SimStore } from "@reefkv/sim"
 
 export interface Machine {
   /** The machine's host name, as it appears in its addresses. */

@@ -1,6 +1,6 @@
 /** Polls the leading scheduler for the status that `GET /status` returns. */
 import { isRisk, type Problem } from "@reefkv/scheduler"
-import { problemsWithRisks } from "@reefkv/server/internal"
+import { problemsWithRisks } from "@reefkv/server"
 import { Effect } from "effect"
 import type { Run } from "../../Run.ts"
 

@@ -4,7 +4,7 @@
  * counts as harmful and must be reported. The status may or may not report a weaker fault.
  */
 import type { Problem } from "@reefkv/scheduler"
-import type { Frame, Host, Rng } from "@reefkv/sim-world/internal"
+import type { Frame, Host, Rng } from "@reefkv/sim"
 import type { End } from "../faults.ts"
 import { type Machine, type Machines, processesOf } from "./Machines.ts"
 

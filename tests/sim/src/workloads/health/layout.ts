@@ -1,7 +1,7 @@
 /** The clusters that users run, with the default settings: three to five machines with stores, and a group of schedulers. */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { GroupOptions } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { GroupOptions } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import type { RunOptions } from "../options.ts"
 import { calmOptions } from "../scenarios/calm.ts"
 

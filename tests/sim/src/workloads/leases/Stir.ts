@@ -1,5 +1,5 @@
 /** What the actions of the workloads `leases/…` share. */
-import type { Cluster, Host, LateMessages, Rng, SchedulerProcess } from "@reefkv/sim-world/internal"
+import type { Cluster, Host, LateMessages, Rng, SchedulerProcess } from "@reefkv/sim"
 import type { Run } from "../../Run.ts"
 import type { End } from "../faults.ts"
 

@@ -1,5 +1,5 @@
 /** The faults that threaten leases. Each hits one store, or one member of the scheduler group. */
-import { type Host, LateMessages, type World } from "@reefkv/sim-world/internal"
+import { type Host, LateMessages, type World } from "@reefkv/sim"
 import { stopped } from "../faults.ts"
 import type { Action, Stir } from "./Stir.ts"
 

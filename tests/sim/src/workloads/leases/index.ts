@@ -2,7 +2,7 @@
  * The workloads `leases/…` search for reads of old or missing rows. They have the faults of faults.ts, which no other
  * workload has, and check the causes of a wrong read after every step (checkers/leases, checkers/servedRows.ts).
  */
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import { checkServedRows } from "../../checkers/servedRows.ts"
 import type { Run } from "../../Run.ts"
 import type { Workload } from "../../Workload.ts"

@@ -4,7 +4,7 @@
  * actions and some events (swarm testing).
  */
 import type { StoreEvent } from "@reefkv/core"
-import { type Host, LateMessages, type SchedulerProcess, type SimStore } from "@reefkv/sim-world/internal"
+import { type Host, LateMessages, type SchedulerProcess, type SimStore } from "@reefkv/sim"
 import { eraftpb } from "@reefkv/wire"
 import type { Run } from "../../Run.ts"
 import { changes } from "./changes.ts"

@@ -2,7 +2,7 @@
  * Writes a new key every few milliseconds, and remembers the acknowledged ones. These writes are not in the history,
  * because a recovery may lose them.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { epochOf } from "@reefkv/wire"
 import { bytesOf, type Steps } from "../scenarios/steps.ts"
 

@@ -2,7 +2,7 @@
  * Gives a cluster a random past, begins a change of one region, and destroys most voters of that region at a random
  * moment of the change. Some stores do not learn what is committed meanwhile, or get no entries at all.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { isInJointState, isVoter, metapb, whyNotMergeable } from "@reefkv/wire"
 import { someTime, waitFor } from "../scenarios/aimed.ts"
 import { Merging } from "../scenarios/merge/merging.ts"

@@ -11,8 +11,8 @@
  * - The command changes nothing while a good store has not joined, and a failed store never runs again (lostScheduler.ts).
  */
 import type { RegionStatus } from "@reefkv/core"
-import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl/internal/recovery"
-import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim-world/internal"
+import { carryOutRecovery, dryRun, type HexRange, type Plan, type RecoveryOptions } from "@reefkv/ctl"
+import { Elections, Regions, Replicas, Rng, type SimStore } from "@reefkv/sim"
 import { epochOf, hex, isVoter, overlaps } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Workload } from "../../Workload.ts"

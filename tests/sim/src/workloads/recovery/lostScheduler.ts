@@ -2,8 +2,8 @@
  * The loss of the only scheduler's data, and the guide's steps for it. Some good stores join the new scheduler late, and
  * an impatient administrator runs the recovery before they have.
  */
-import { carryOutRecovery, dryRun } from "@reefkv/ctl/internal/recovery"
-import { SimScheduler, type SimStore } from "@reefkv/sim-world/internal"
+import { carryOutRecovery, dryRun } from "@reefkv/ctl"
+import { SimScheduler, type SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import type { Steps } from "../scenarios/steps.ts"

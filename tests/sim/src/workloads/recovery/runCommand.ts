@@ -1,6 +1,6 @@
 /** Runs the code of `ctl unsafe remove-failed-stores` in a simulation. */
-import type { CtlError } from "@reefkv/ctl/internal/recovery"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { CtlError } from "@reefkv/ctl"
+import type { SimStore } from "@reefkv/sim"
 import { Cause, Effect, Exit } from "effect"
 import type { Steps } from "../scenarios/steps.ts"
 

@@ -1,5 +1,5 @@
 /** The loss of most schedulers, and the guide's step for it. */
-import type { SimGroup, SimMember } from "@reefkv/sim-world/internal"
+import type { SimGroup, SimMember } from "@reefkv/sim"
 import { isInJointState, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import { someTime } from "../scenarios/aimed.ts"

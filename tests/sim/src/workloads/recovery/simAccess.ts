@@ -2,10 +2,10 @@
  * Connects `ctl unsafe remove-failed-stores` to a simulated cluster. Its gRPC calls cross the simulated network and
  * reach the stores' real handlers. Its HTTP requests take a moment, and get the JSON of the real routes.
  */
-import { type ClusterAccess, CtlError } from "@reefkv/ctl/internal/recovery"
+import { type ClusterAccess, CtlError } from "@reefkv/ctl"
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
-import { recoveryBindings, regionJson, replicaJson, storeJson } from "@reefkv/server/internal/recovery"
-import { memberChannel, memberHandlers, type SimStore } from "@reefkv/sim-world/internal"
+import { recoveryBindings, regionJson, replicaJson, storeJson } from "@reefkv/server"
+import { memberChannel, memberHandlers, type SimStore } from "@reefkv/sim"
 import { decode, encode, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Steps } from "../scenarios/steps.ts"

@@ -6,8 +6,8 @@
  * A round asserts nothing, because its requests can be rejected or come too late. The checkers find the violations.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { Rng } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { Rng } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Workload } from "../../Workload.ts"

@@ -4,7 +4,7 @@
  */
 import { defaultStoreConfig, type StoreConfig } from "@reefkv/core"
 import type { SchedulerConfig } from "@reefkv/scheduler"
-import { Rng } from "@reefkv/sim-world/internal"
+import { Rng } from "@reefkv/sim"
 import type { Workload } from "../../Workload.ts"
 import { drawCalmGroup, drawCommitDelayMs, drawStoreKinds, type RunOptions } from "../options.ts"
 import type { Scene } from "./stage.ts"

@@ -4,7 +4,7 @@
  * run.
  */
 import type { AdminDone, AdminRequest, RegionError, WriteCommand, WriteDone } from "@reefkv/core"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { epochOf, type metapb } from "@reefkv/wire"
 import type { Run } from "../../Run.ts"
 import type { KvClient, Outcome } from "../KvClient.ts"

@@ -4,7 +4,7 @@
  */
 import type { RegionStatus, StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
-import type { Cluster, Interference, Rng, SimStore, World } from "@reefkv/sim-world/internal"
+import type { Cluster, Interference, Rng, SimStore, World } from "@reefkv/sim"
 import { epochOf, type metapb } from "@reefkv/wire"
 import type { Run } from "../../Run.ts"
 

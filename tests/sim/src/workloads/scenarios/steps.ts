@@ -3,7 +3,7 @@
  * clients are in requests.ts, and those for waiting and inspecting are in stage.ts.
  */
 import type { RegionStatus as KnownRegion, OperatorRequest, SchedulerServiceShape } from "@reefkv/scheduler"
-import type { Frame, Hand, SimStore, WritePoint } from "@reefkv/sim-world/internal"
+import type { Frame, Hand, SimStore, WritePoint } from "@reefkv/sim"
 import { compareBytes, encode, epochOf, eraftpb, formatRegion, metapb, raft_cmdpb, raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type Command, Requests } from "./requests.ts"

@@ -6,7 +6,7 @@
 import { EngineError } from "@reefkv/engine"
 import { copyBytes, findPeerById, hex, type metapb, raft_serverpb } from "@reefkv/wire"
 import { Cause, Effect, Exit, Fiber, Scope } from "effect"
-import type { Entry } from "../../../raft/index.ts"
+import type { Entry } from "../../../raft/types.ts"
 import type { AdminCommand } from "../../codec/commandCodec.ts"
 import { contain, containReadDamage } from "../../peer/damage.ts"
 import { reportUndecided } from "../../peer/undecided.ts"

@@ -16,7 +16,7 @@
 import type { EngineError, EngineService, ReadView } from "@reefkv/engine"
 import { epochOf, formatRegion, type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Data, Effect, type Scope, Stream } from "effect"
-import type { Snapshot } from "../../../raft/index.ts"
+import type { Snapshot } from "../../../raft/types.ts"
 import { confStateOf } from "../../codec/confState.ts"
 import type { DataFamily } from "../../contract/DataFamily.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"

@@ -2,7 +2,7 @@
 import type { EngineService } from "@reefkv/engine"
 import type { metapb, RegionId, raft_serverpb, StoreId } from "@reefkv/wire"
 import { Effect, Exit, Scope, Stream } from "effect"
-import type { Snapshot } from "../../../raft/index.ts"
+import type { Snapshot } from "../../../raft/types.ts"
 import type { StoreConfig } from "../../contract/StoreConfig.ts"
 import type { TransportError, TransportService } from "../../contract/Transport.ts"
 import { totalBytes } from "./format.ts"

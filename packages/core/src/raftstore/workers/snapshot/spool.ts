@@ -10,8 +10,14 @@
  * The chunks are stored under the staging keys of a region id that is never allocated. Every release deletes such keys when it
  * starts, so a crash leaves nothing behind.
  */
-import { type EngineError, type EngineService, type EngineStats, roomOnDisk, WriteBatch } from "@reefkv/engine"
-import { reserveOf } from "@reefkv/engine/internal"
+import {
+  type EngineError,
+  type EngineService,
+  type EngineStats,
+  reserveOf,
+  roomOnDisk,
+  WriteBatch
+} from "@reefkv/engine"
 import type { RegionId } from "@reefkv/wire"
 import { Effect, Semaphore, Stream } from "effect"
 import { readEngine } from "../../disk/readEngine.ts"

@@ -3,7 +3,7 @@
  * for reads that came before it, so it runs after the snapshot's rows were read.
  */
 import type { ColumnFamily, EngineError, EngineService, KeyRange } from "@reefkv/engine"
-import { verifyRows } from "@reefkv/engine/internal"
+import { verifyRows } from "@reefkv/engine"
 import type { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { recordsRange, storeRecordsRange } from "../../disk/records.ts"

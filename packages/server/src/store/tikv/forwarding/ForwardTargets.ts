@@ -12,9 +12,9 @@ import {
   makeGrpcChannel,
   type Outbound,
   type Reply
-} from "@reefkv/grpc"
+} from "@reefkv/rpc"
 import type { Method } from "@reefkv/wire"
-import { FORWARDED_HOST_HEADER } from "@reefkv/wire/internal"
+import { FORWARDED_HOST_HEADER } from "@reefkv/wire"
 import { Effect, Exit, FiberSet, Scope } from "effect"
 
 const channelOptions = { keepaliveMs: 2_000, keepaliveTimeoutMs: 3_000, reconnectBackoffMaxMs: 1_000 }

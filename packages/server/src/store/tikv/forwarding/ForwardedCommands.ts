@@ -3,11 +3,10 @@
  * stream already bounds the commands in flight, so writes here need no backpressure.
  */
 
-import type { RequestStream } from "@reefkv/grpc"
-import { drainOptions } from "@reefkv/grpc/internal"
+import type { RequestStream } from "@reefkv/rpc"
+import { drainOptions } from "@reefkv/rpc"
 import { type BatchReply, type BatchRequest, everyCommand } from "@reefkv/storage"
-import { services, type tikvpb } from "@reefkv/wire"
-import { lastAcceptedIdIn } from "@reefkv/wire/internal/drainNotice"
+import { lastAcceptedIdIn, services, type tikvpb } from "@reefkv/wire"
 import type { Client } from "../../../access/Client.ts"
 import { denialOf } from "../keyAccess.ts"
 import type { TikvCalls } from "../TikvCalls.ts"

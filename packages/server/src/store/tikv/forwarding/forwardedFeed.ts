@@ -2,7 +2,7 @@
  * Wraps the change feed of another store in the interface of a local feed, so that the client's rights are checked in
  * the same way for both.
  */
-import { type Flow, GrpcCode, type Sink } from "@reefkv/grpc"
+import { type Flow, GrpcCode, type Sink } from "@reefkv/rpc"
 import type { FeedInput } from "@reefkv/storage"
 import { type cdcpb, type KeyRange, services } from "@reefkv/wire"
 import type { ForwardTarget } from "./ForwardTargets.ts"

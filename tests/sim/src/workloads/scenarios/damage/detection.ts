@@ -1,6 +1,6 @@
 /** Replicas with wrong or unreadable data are found and replaced. */
 import { WriteBatch } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { Scenarios } from "../calm.ts"
 import { bytesOf, decodeUtf8 } from "../steps.ts"
 import { isDamaged, isWholeWithout, rotValue, victim } from "./replacement.ts"

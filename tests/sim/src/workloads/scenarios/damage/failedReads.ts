@@ -2,7 +2,7 @@
  * Scenarios in which reads fail although the files are intact. Only a page that stays unreadable counts as damage, and
  * the replica can recover when the page is readable again.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb, nextKey } from "@reefkv/wire"
 import type { CalmChange, Scenario, Scenarios } from "../calm.ts"
 import { keepLog } from "../calm.ts"

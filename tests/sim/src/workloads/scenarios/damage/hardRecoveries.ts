@@ -1,8 +1,8 @@
 /** Recoveries without a quorum in which counting the dead stores gives the wrong answer. */
 import type { RecoveryAnswer, RecoveryRequest } from "@reefkv/core"
-import { carryOutRecovery, dryRun } from "@reefkv/ctl/internal/recovery"
+import { carryOutRecovery, dryRun } from "@reefkv/ctl"
 import { EngineError } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { epochOf, isInJointState, metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { destroy, runCommand } from "../../recovery/runCommand.ts"

@@ -3,8 +3,8 @@
  * run the code of `ctl unsafe remove-failed-stores` (docs/internals/decisions/0021-lost-quorum.md).
  */
 import type { RecoveryAnswer, RecoveryRequest } from "@reefkv/core"
-import { carryOutRecovery, type Recovered } from "@reefkv/ctl/internal/recovery"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import { carryOutRecovery, type Recovered } from "@reefkv/ctl"
+import type { SimStore } from "@reefkv/sim"
 import { epochOf, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import { destroy, removeLost, runCommand } from "../../recovery/runCommand.ts"

@@ -3,9 +3,8 @@
  * detect the loss. The damage must not spread to another replica.
  */
 import type { StoreConfig } from "@reefkv/core"
-import { type ColumnFamily, WriteBatch } from "@reefkv/engine"
-import { damagedRange, verifyRows } from "@reefkv/engine/internal"
-import { LostWrites, makeSimClient, type SimStore } from "@reefkv/sim-world/internal"
+import { type ColumnFamily, damagedRange, verifyRows, WriteBatch } from "@reefkv/engine"
+import { LostWrites, makeSimClient, type SimStore } from "@reefkv/sim"
 import { compareBytes, decodeItems, EMPTY, metapb, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { CalmChange, Scenarios } from "../calm.ts"

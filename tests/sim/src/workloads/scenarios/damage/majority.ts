@@ -3,7 +3,7 @@
  * check must not disturb an idle region.
  */
 import { WriteBatch } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb, raft_serverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type CalmChange, keepLog, type Scenario, type Scenarios } from "../calm.ts"

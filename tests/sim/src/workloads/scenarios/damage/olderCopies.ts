@@ -1,5 +1,5 @@
 /** A store starts with an older copy of its directory, which lacks votes and entries that the other stores rely on. */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 import { victim } from "./replacement.ts"

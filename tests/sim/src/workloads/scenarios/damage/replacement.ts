@@ -1,6 +1,6 @@
 /** Scenarios that check that a damaged replica is replaced in any state of its Raft group. */
 import { EngineError } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { Scenario, Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
 

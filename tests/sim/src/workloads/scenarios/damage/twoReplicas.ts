@@ -3,7 +3,7 @@
  * the region has a quorum and the third replica can rebuild both.
  */
 import { damagedRow } from "@reefkv/engine"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { keepLog, type Scenario, type Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"
 import { loseRow, mustBeReplaced, withDigests } from "./lostWrites.ts"

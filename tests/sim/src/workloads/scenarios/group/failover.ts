@@ -1,9 +1,9 @@
 /** Scenarios in which the leader of the scheduler group fails. Most of these failures have happened to TiKV's PD. */
 
-import type { GrpcError } from "@reefkv/grpc"
-import { type KvError, pdClientOver } from "@reefkv/network-client/internal"
-import type { SimMember } from "@reefkv/sim-world/internal"
-import { connectToPd, memberChannel } from "@reefkv/sim-world/internal"
+import { type KvError, pdClientOver } from "@reefkv/client"
+import type { GrpcError } from "@reefkv/rpc"
+import type { SimMember } from "@reefkv/sim"
+import { connectToPd, memberChannel } from "@reefkv/sim"
 import { composeTimestamp, etcdserverpb, type Method, pdpb, services } from "@reefkv/wire"
 import { Clock, Effect, type Exit } from "effect"
 import { LeaseLife } from "../../../checkers/LeaseLife.ts"

@@ -1,5 +1,5 @@
 /** A hypervisor stops both clocks of the schedulers' leader, which issues old timestamps after it has been replaced. */
-import type { TxnClientService } from "@reefkv/network-client/internal"
+import type { TxnClientService } from "@reefkv/client"
 import { Effect } from "effect"
 import { freeze } from "../../leases/faults.ts"
 import type { Scenario, Scenarios } from "../calm.ts"

@@ -1,5 +1,5 @@
 /** A voter keeps the promises on which its leader's lease relies. A is the leader, and B to E are its followers. */
-import type { MessageTest, SimStore } from "@reefkv/sim-world/internal"
+import type { MessageTest, SimStore } from "@reefkv/sim"
 import { eraftpb, type raft_serverpb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import type { Scene } from "../stage.ts"

@@ -1,5 +1,5 @@
 /** What the scenarios of leases share. They run with the checkers of leases, and also try the wrong read itself. */
-import { type MessageTest, type SimStore, typeOf } from "@reefkv/sim-world/internal"
+import { type MessageTest, type SimStore, typeOf } from "@reefkv/sim"
 import type { eraftpb, metapb } from "@reefkv/wire"
 import type { CalmChange } from "../calm.ts"
 import { bytesOf, type Steps } from "../steps.ts"

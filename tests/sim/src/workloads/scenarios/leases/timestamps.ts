@@ -1,5 +1,5 @@
 /** Leases while a hypervisor stops both clocks, so that only the timestamps of requests show the time that has passed. */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { composeTimestamp, TIMESTAMP_MAX } from "@reefkv/wire"
 import { freeze } from "../../leases/faults.ts"
 import type { TxnProcess } from "../../TxnProcess.ts"

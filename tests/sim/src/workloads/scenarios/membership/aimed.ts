@@ -3,7 +3,7 @@
  * partitions between the old and the new voters of a joint state, late messages to and from removed peers.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { isInJointState, metapb } from "@reefkv/wire"
 import {
   aimed,

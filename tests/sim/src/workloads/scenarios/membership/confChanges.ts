@@ -3,8 +3,8 @@
  * scenarios, one joint conf change promotes a learner on a spare store and demotes a follower.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isAppend } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isAppend } from "@reefkv/sim"
 import { epochOf, metapb, type StoreId } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { addLearner, addVoter, type Command, change, type Led, peerOn, remove, type Steps } from "../steps.ts"

@@ -4,7 +4,7 @@
  * scenarios, these begin with empty disks, and the scheduler plans operators from the start.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { isInJointState, isVoter, type metapb } from "@reefkv/wire"
 import type { Workload } from "../../../Workload.ts"
 import { calmOptions, electionMs, type Scenario } from "../calm.ts"

@@ -1,6 +1,6 @@
 /** Scenarios of conf changes that some peers do not learn of in time. They are named after TiKV's tests. */
 
-import { isAppend } from "@reefkv/sim-world/internal"
+import { isAppend } from "@reefkv/sim"
 import { epochOf, metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import { addLearner, addVoter, change, peerOn, remove } from "../steps.ts"

@@ -1,6 +1,6 @@
 /** Merges with a fault at their critical moments, while the regions split again and their replicas move. */
 import type { StoreEvent } from "@reefkv/core"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb, whyNotMergeable } from "@reefkv/wire"
 import { keyName } from "../../KvClient.ts"
 import { aimed, dropLearners, electionMs, newPeer, type Round, someTime, tryAdmin, waitFor } from "../aimed.ts"

@@ -1,5 +1,5 @@
 /** Scenarios in which a replica misses a merge or its end, and no store can tell it the outcome. */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { destroy } from "../../recovery/runCommand.ts"
 import { electionMs, type Scenario, type Scenarios } from "../calm.ts"
 import { giveUp, recover } from "../damage/lostQuorum.ts"

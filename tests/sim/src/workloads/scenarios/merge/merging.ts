@@ -1,6 +1,6 @@
 /** Steps of scenarios with a merge. */
 import type { StoreEvent } from "@reefkv/core"
-import type { Holding, MessageTest, SimStore } from "@reefkv/sim-world/internal"
+import type { Holding, MessageTest, SimStore } from "@reefkv/sim"
 import { isVoter, type metapb, raft_serverpb } from "@reefkv/wire"
 import { waitFor } from "../aimed.ts"
 import { electionMs } from "../calm.ts"

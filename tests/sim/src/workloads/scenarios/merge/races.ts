@@ -3,7 +3,7 @@
  * the target and store failures at any step.
  */
 import type { StoreEvent } from "@reefkv/core"
-import { isVote } from "@reefkv/sim-world/internal"
+import { isVote } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { upAgain, waitFor } from "../aimed.ts"
 import { electionMs, keepLog, type Scenarios } from "../calm.ts"

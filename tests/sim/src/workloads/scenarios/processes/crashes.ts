@@ -1,6 +1,6 @@
 /** Crashes and pauses of processes, a scheduler that restarts or does not answer, clocks that jump, and failed stores. */
 
-import type { SimStore, WritePoint } from "@reefkv/sim-world/internal"
+import type { SimStore, WritePoint } from "@reefkv/sim"
 import { findPeer, isVoter } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Run } from "../../../Run.ts"

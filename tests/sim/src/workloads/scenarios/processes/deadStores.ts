@@ -2,7 +2,7 @@
  * Scenarios that check that a dead store causes no more delay than one election. No leader is transferred to the dead
  * store, and an attempted transfer delays no request.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 

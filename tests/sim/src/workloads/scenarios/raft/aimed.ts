@@ -3,8 +3,8 @@
  * terms.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isVote, typeOf } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isVote, typeOf } from "@reefkv/sim"
 import { eraftpb, type raft_serverpb } from "@reefkv/wire"
 import { aimed, electionMs, type Round, someTime, waitFor } from "../aimed.ts"
 import { peerOn } from "../steps.ts"

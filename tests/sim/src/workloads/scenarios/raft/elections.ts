@@ -4,7 +4,7 @@
  * the partition.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { eraftpb } from "@reefkv/wire"
 import { type CalmChange, electionMs, type Scenario, type Scenarios } from "../calm.ts"
 import type { Led, Steps } from "../steps.ts"

@@ -3,8 +3,8 @@
  * TiKV's tests.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isAppend, typeOf } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isAppend, typeOf } from "@reefkv/sim"
 import { eraftpb, metapb } from "@reefkv/wire"
 import { electionMs, type Scenario, type Scenarios } from "../calm.ts"
 import { type Led, peerOn, type Steps } from "../steps.ts"

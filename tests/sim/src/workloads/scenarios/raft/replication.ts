@@ -3,7 +3,7 @@
  * scripts in core's `testdata` test the same cases on a single Raft group.
  */
 
-import { isAppend, typeOf } from "@reefkv/sim-world/internal"
+import { isAppend, typeOf } from "@reefkv/sim"
 import { eraftpb } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { bytesOf, show } from "../steps.ts"

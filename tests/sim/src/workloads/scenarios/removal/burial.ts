@@ -1,5 +1,5 @@
 /** Scenarios in which a store that is being removed looks empty to the scheduler, although a region needs it. */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenario, Scenarios } from "../calm.ts"

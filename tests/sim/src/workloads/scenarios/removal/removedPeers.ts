@@ -3,7 +3,7 @@
  * scheduler, or before their split is applied.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { equalBytes, metapb } from "@reefkv/wire"
 import { keepLog, noDeadline, type Scenarios } from "../calm.ts"
 import { change, heartbeatOf, peerOn, remove, type Steps, show } from "../steps.ts"

@@ -3,7 +3,7 @@
  * after TiKV's tests.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import { addLearner, change, peerOn, remove, type Steps } from "../steps.ts"

@@ -1,7 +1,7 @@
 /** Peers that are destroyed: their tombstones, their votes and their data. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isAppend, isVote, typeOf } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isAppend, isVote, typeOf } from "@reefkv/sim"
 import { eraftpb, metapb, type raft_serverpb } from "@reefkv/wire"
 import type { Outcome } from "../../KvClient.ts"
 import { electionMs, leaseMs, type Scenarios } from "../calm.ts"

@@ -3,7 +3,7 @@
  * move away.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 

@@ -1,6 +1,6 @@
 /** Heartbeats that arrive late, are lost or overtake each other, and requests for split ids with an old region. */
 
-import { pdChannel, simClusterId } from "@reefkv/sim-world/internal"
+import { pdChannel, simClusterId } from "@reefkv/sim"
 import { epochOf, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"

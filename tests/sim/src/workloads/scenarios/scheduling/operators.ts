@@ -1,6 +1,6 @@
 /** Operators that make no progress, or whose region was changed by another request. */
 import type { SchedulerEvent } from "@reefkv/scheduler"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { Scenarios } from "../calm.ts"
 import { change, peerOn, remove, type Steps } from "../steps.ts"
 

@@ -4,7 +4,7 @@
  */
 import { defaultStoreConfig } from "@reefkv/core"
 import { schedulerNames } from "@reefkv/scheduler"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { Scenarios } from "../calm.ts"
 import { peerOn, type Steps } from "../steps.ts"
 

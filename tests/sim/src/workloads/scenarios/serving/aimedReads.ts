@@ -4,7 +4,7 @@
  * reads to old leaders.
  */
 
-import { typeOf } from "@reefkv/sim-world/internal"
+import { typeOf } from "@reefkv/sim"
 import { eraftpb } from "@reefkv/wire"
 import { longestLeaseMs } from "../../options.ts"
 import { aimed, electionMs, type Round, someTime, waitFor } from "../aimed.ts"

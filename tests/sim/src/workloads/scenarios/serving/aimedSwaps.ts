@@ -5,8 +5,8 @@
  *
  * The leader keeps its lease and applies entries slowly, so that other reads see each intermediate state.
  */
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isAppend } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isAppend } from "@reefkv/sim"
 import { longestLeaseMs } from "../../options.ts"
 import { aimed, electionMs, type Round, someTime } from "../aimed.ts"
 import type { Steps } from "../steps.ts"

@@ -1,6 +1,6 @@
 /** Waiting requests are answered once and in time, although their leader is replaced or their peer is removed. */
 import type { ReadDone, RegionError } from "@reefkv/core"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { epochOf, findPeer, type metapb } from "@reefkv/wire"
 import { electionMs, noDeadline, type Scenarios } from "../calm.ts"
 import { type AskedWrite, type Steps, show, bytesOf as toBytes } from "../steps.ts"

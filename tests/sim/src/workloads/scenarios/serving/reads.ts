@@ -3,7 +3,7 @@
  * verifies their values. The scenarios are named after TiKV's tests.
  */
 
-import { isAppend, isVote, typeOf } from "@reefkv/sim-world/internal"
+import { isAppend, isVote, typeOf } from "@reefkv/sim"
 import { eraftpb } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, show } from "../steps.ts"

@@ -2,7 +2,7 @@
  * Scenarios with stores that lead some busy regions and follow in others. They check how a store batches writes into
  * rounds, and how it delays sending commit indexes.
  */
-import { isAppend } from "@reefkv/sim-world/internal"
+import { isAppend } from "@reefkv/sim"
 import type { CalmChange, Scenarios } from "../calm.ts"
 import { type AskedWrite, type Led, type Steps, show, splitAt } from "../steps.ts"
 

@@ -2,9 +2,8 @@
  * Scenarios with clients that read their replies slowly or not at all. In every run, ReplyPort checks that the memory
  * budget holds and that no client is cut off while it still reads.
  */
-import { Host, type ReplyPort, type SimStore } from "@reefkv/sim-world/internal"
-import { decode, encode, kvrpcpb, services } from "@reefkv/wire"
-import { STALLED_MS } from "@reefkv/wire/internal/replies"
+import { Host, type ReplyPort, type SimStore } from "@reefkv/sim"
+import { decode, encode, kvrpcpb, STALLED_MS, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"
 import { bytesOf, peerOn, type Steps } from "../steps.ts"

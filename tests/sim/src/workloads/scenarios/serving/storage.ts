@@ -1,5 +1,5 @@
 /** Guarantees of raw commands for ranges and batches, which the histories of single keys do not cover. */
-import type { RegionReply, UnaryMethod } from "@reefkv/network-client/internal"
+import type { RegionReply, UnaryMethod } from "@reefkv/client"
 import { type kvrpcpb, type metapb, services } from "@reefkv/wire"
 import type { RequestEnd } from "../../KvClient.ts"
 import type { Scenarios } from "../calm.ts"

@@ -1,6 +1,6 @@
 /** Requests under load and during a leader transfer, while no store fails. */
 
-import { isAppend, typeOf } from "@reefkv/sim-world/internal"
+import { isAppend, typeOf } from "@reefkv/sim"
 import { epochOf, eraftpb } from "@reefkv/wire"
 import type { Outcome } from "../../KvClient.ts"
 import { electionMs, noDeadline, type Scenarios } from "../calm.ts"

@@ -3,7 +3,7 @@
  * leader, or the receiver's disk stalls or loses power.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { keyName } from "../../KvClient.ts"
 import {

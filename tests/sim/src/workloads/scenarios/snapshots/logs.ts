@@ -1,7 +1,7 @@
 /** Snapshots that break, and the entries and proposals that wait for them. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { type Holding, isAppend } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { type Holding, isAppend } from "@reefkv/sim"
 import { eraftpb, metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 

@@ -1,6 +1,6 @@
 /** Snapshots on links with little bandwidth. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"

@@ -1,7 +1,7 @@
 /** Snapshots whose chunks are staged on the receiver while other snapshots arrive, or are dropped. */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { typeOf } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { typeOf } from "@reefkv/sim"
 import { encode, epochOf, eraftpb, metapb, raft_serverpb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import { bytesOf, peerOn } from "../steps.ts"

@@ -1,6 +1,6 @@
 /** Snapshots that are lost, cross each other, or are sent while the log is compacted. */
 
-import type { Frame } from "@reefkv/sim-world/internal"
+import type { Frame } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import { keepLog, type Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"

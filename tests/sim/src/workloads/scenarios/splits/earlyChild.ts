@@ -4,8 +4,8 @@
  * The scenarios differ in the state of the child's peer when the store finally applies the split.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
-import { isAppend } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
+import { isAppend } from "@reefkv/sim"
 import { metapb } from "@reefkv/wire"
 import type { Scenarios } from "../calm.ts"
 import { addVoter, change, peerOn, remove, type Steps } from "../steps.ts"

@@ -2,7 +2,7 @@
  * Scenarios of splits with slow followers, lost votes, crashes and full mailboxes. They are named after TiKV's tests.
  */
 
-import { isAppend, isVote } from "@reefkv/sim-world/internal"
+import { isAppend, isVote } from "@reefkv/sim"
 import { epochOf, metapb } from "@reefkv/wire"
 import { electionMs, type Scenarios } from "../calm.ts"
 import { addLearner, addVoter, bytesOf, change, peerOn, type Steps } from "../steps.ts"

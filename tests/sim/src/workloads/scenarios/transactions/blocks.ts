@@ -2,7 +2,7 @@
  * Runs scans and counts that stores answer from cached blocks of rows, around events that could make those blocks
  * stale. Each store compares its answers from blocks with plain scans (SimStore.ts).
  */
-import type { RegionReply, UnaryMethod } from "@reefkv/network-client/internal"
+import type { RegionReply, UnaryMethod } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenarios } from "../calm.ts"

@@ -1,6 +1,6 @@
 /** Serializable transactions whose reads the store checks in their prewrite. */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { KvError, Transaction } from "@reefkv/client"
+import type { SimStore } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"

@@ -4,10 +4,10 @@
  * time and the pause between a split and a merge are shorter than a day.
  */
 
+import type { Transaction } from "@reefkv/client"
 import { type ColumnFamily, columnFamilies, type ReadView } from "@reefkv/engine"
 import { makeMemoryEngine } from "@reefkv/engine-memory"
-import type { Transaction } from "@reefkv/network-client/internal"
-import type { RunningStore } from "@reefkv/sim-world/internal"
+import type { RunningStore } from "@reefkv/sim"
 import { EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Scenario, Scenarios } from "../calm.ts"

@@ -1,9 +1,8 @@
 /** Scenarios in which the cluster garbage-collects old versions automatically and reports resolved timestamps. */
-import type { Transaction } from "@reefkv/network-client/internal"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { Transaction } from "@reefkv/client"
+import type { SimStore } from "@reefkv/sim"
 import { commandOf } from "@reefkv/storage"
-import { EMPTY, epochOf, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
-import { codeOfText } from "@reefkv/wire/internal"
+import { codeOfText, EMPTY, epochOf, kvrpcpb, physicalMsOf, services } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import type { CalmChange, Scenarios } from "../calm.ts"
 import { bytesOf, type Steps } from "../steps.ts"

@@ -3,7 +3,7 @@
  * store declines async commit.
  */
 
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import { Effect, Result } from "effect"
 import type { Scenarios } from "../calm.ts"
 import { bytesOf, type Steps } from "../steps.ts"

@@ -1,6 +1,6 @@
 /** The first read of a snapshot, which gets its timestamp from the store. */
-import type { KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import type { Hand } from "@reefkv/sim-world/internal"
+import type { KvError, Transaction, TxnClientService } from "@reefkv/client"
+import type { Hand } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenarios } from "../calm.ts"

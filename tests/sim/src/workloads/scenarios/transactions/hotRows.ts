@@ -1,6 +1,5 @@
 /** Callers in several processes write one row as fast as they can. `Progress` checks that all of them get to commit. */
-import type { TransactionOptions } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, Transaction, TransactionOptions } from "@reefkv/client"
 import { Effect, Result } from "effect"
 import { Progress } from "../../../checkers/Progress.ts"
 import type { Scenario, Scenarios } from "../calm.ts"

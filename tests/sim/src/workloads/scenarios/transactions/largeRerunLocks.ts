@@ -2,7 +2,7 @@
  * Scenarios with transactions that write many contended keys in each attempt. Such a transaction must commit after a
  * few attempts, and the other writers must keep making progress.
  */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, Transaction } from "@reefkv/client"
 import { Effect } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenarios } from "../calm.ts"

@@ -2,7 +2,7 @@
  * Scenarios that check the guarantees of transactions when clients stop, and when leaders and regions change during a
  * transaction.
  */
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, Transaction } from "@reefkv/client"
 import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Result, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"

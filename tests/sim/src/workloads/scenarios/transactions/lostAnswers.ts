@@ -2,8 +2,8 @@
  * Scenarios in which a request that can commit a transaction gets no answer, and its retry is refused. The first
  * request may still have committed the transaction.
  */
-import type { KvError } from "@reefkv/network-client/internal"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { KvError } from "@reefkv/client"
+import type { SimStore } from "@reefkv/sim"
 import { Effect, Result } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"

@@ -3,8 +3,7 @@
  * lock's guarantees, and that it does no harm when it is lost or when the transaction's function waits for other
  * transactions.
  */
-import type { TransactionOptions } from "@reefkv/client"
-import type { KvError, Transaction } from "@reefkv/network-client/internal"
+import type { KvError, Transaction, TransactionOptions } from "@reefkv/client"
 import { Effect, Result } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
 import type { Scenario, Scenarios } from "../calm.ts"

@@ -7,8 +7,8 @@
  * 3. T1 commits, which must succeed in its first attempt.
  * 4. The snapshot cannot see T2, so it must not see T1. A new snapshot must see both.
  */
-import type { Transaction } from "@reefkv/network-client/internal"
-import type { Frame, Hand } from "@reefkv/sim-world/internal"
+import type { Transaction } from "@reefkv/client"
+import type { Frame, Hand } from "@reefkv/sim"
 import { decode, kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"

@@ -2,8 +2,8 @@
  * Helpers for scenarios with transactions. They run clients in their own processes, and split regions at transactional
  * keys.
  */
-import type { ClientOptions, KvError, Transaction, TxnClientService } from "@reefkv/network-client/internal"
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { ClientOptions, KvError, Transaction, TxnClientService } from "@reefkv/client"
+import type { SimStore } from "@reefkv/sim"
 import { compareBytes, encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Result } from "effect"
 import { TxnProcess } from "../../TxnProcess.ts"

@@ -3,7 +3,7 @@
  * their versions in the meantime.
  */
 import { defaultStoreConfig } from "@reefkv/core"
-import type { Host, SimStore } from "@reefkv/sim-world/internal"
+import type { Host, SimStore } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
 import type { Scenarios } from "../calm.ts"
 import type { Steps } from "../steps.ts"

@@ -1,5 +1,5 @@
 /** Options and steps for scenarios in which stores take timestamps from a scheduler in their process. */
-import type { SimStore } from "@reefkv/sim-world/internal"
+import type { SimStore } from "@reefkv/sim"
 import type { CalmChange } from "../calm.ts"
 import type { Steps } from "../steps.ts"
 

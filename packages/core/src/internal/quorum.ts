@@ -1,2 +1,0 @@
-export { isQuorum } from "../raft/isQuorum.ts"
-export { confStateOf } from "../raftstore/codec/confState.ts"

@@ -1,2 +1,0 @@
-export { replayAlone } from "../raftstore/command/replayAlone.ts"
-export { readStoreIdent } from "../raftstore/disk/records.ts"

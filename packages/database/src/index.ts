@@ -1,0 +1,240 @@
+/** Collections, queues, counters, locks and live queries, and the format of their keys and values. */
+
+export { type Changes, changesUnder } from "./background/changes.ts"
+export { withCaller } from "./calls/callerStack.ts"
+export { afterDeletes } from "./calls/rowsChanged.ts"
+export { checkSlowMs } from "./calls/SlowCalls.ts"
+export { type CopiedRow, inVersion, writeCopies } from "./collections/bulk/copyRows.ts"
+export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./collections/contract/arguments.ts"
+export type {
+  Equalities,
+  Explanation,
+  QueryList,
+  QueryOptions,
+  WritableQueryList
+} from "./collections/contract/find.ts"
+export type {
+  FindOptions,
+  IndexListOptions,
+  KeyRange,
+  List,
+  ListOptions,
+  ListWriteOptions,
+  Page,
+  WritableList
+} from "./collections/contract/List.ts"
+export type {
+  Aggregates,
+  FieldOfType,
+  FieldOrFunction,
+  Group,
+  GroupOptions,
+  Joined,
+  JoinOptions,
+  Sortable,
+  SortOptions,
+  SortTerm,
+  SortTerms
+} from "./collections/contract/reports.ts"
+export type {
+  CopyOptions,
+  LiveTable,
+  LoadOptions,
+  PutOptions,
+  RowChange,
+  RowWatch,
+  SearchValue,
+  Table,
+  TableReader,
+  ValuesOf,
+  WatchOptions
+} from "./collections/contract/Table.ts"
+export {
+  type AnyCollection,
+  type Collection,
+  type CollectionOptions,
+  collection,
+  type InputOf,
+  type NewRowOf,
+  type RowKeyOf,
+  type RowOf,
+  unchecked
+} from "./collections/definitions/Collection.ts"
+export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
+export { declaredFieldsOf, fieldsOf } from "./collections/definitions/indexEntries.ts"
+export { checkKeyFields, fieldOf, keyInOutput } from "./collections/definitions/keyFields.ts"
+export { textsWith } from "./collections/keys/bounds.ts"
+export { packedKey } from "./collections/keys/rowKeys.ts"
+export { keepIds, lockLastId } from "./collections/keys/serialIds.ts"
+export type { CounterList, CounterListOptions } from "./collections/lists/counterList.ts"
+export { findOrphans, type Orphan, type ReferenceReport } from "./collections/references/findOrphans.ts"
+export { isSelfRefusal } from "./collections/references/selfRefusals.ts"
+export { PackedRows } from "./collections/rows/PackedRows.ts"
+export { readValue, valueToStore, valueWithTimes } from "./collections/rows/readValue.ts"
+export { manyRowsMax, writeMany } from "./collections/rows/writeMany.ts"
+export { findRow, writeRow } from "./collections/rows/writeRow.ts"
+export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
+export { loadIndexCheck } from "./collections/schemaChanges/loadIndexCheck.ts"
+export { migration, type StoredValue } from "./collections/schemaChanges/migration.ts"
+export { checkFit, demandsOf, isComplete } from "./collections/shapes/fitShape.ts"
+export { refuseUnconverted } from "./collections/shapes/shapeAdditions.ts"
+export { type Shape, Shapes } from "./collections/shapes/shapes.ts"
+export {
+  indexesIn,
+  isDroppedIn,
+  readShape,
+  type ShapeChange,
+  type StoredShape,
+  updateShape,
+  withoutLockOut,
+  writeShape
+} from "./collections/shapes/storedShape.ts"
+export { UnstoredValues } from "./collections/shapes/UnstoredValues.ts"
+export { manyBytesMax } from "./collections/writes/encodeRows.ts"
+export { onWriteResult } from "./collections/writes/finalRows.ts"
+export type { AddOptions } from "./counters/counters.ts"
+export type {
+  ArchiveAccess,
+  BackupProgress,
+  Backups,
+  CallOptions,
+  Copied,
+  Restored,
+  RestoreOptions,
+  S3Credentials
+} from "./database/BackupCalls.ts"
+export { compoundWriteOf } from "./database/compoundWrite.ts"
+export type { Database, DatabaseTransaction } from "./database/Database.ts"
+export { embeddedOf, type Host, hostOf } from "./database/internals.ts"
+export { clusterLeaseMs, embeddedLeaseMs } from "./database/leases.ts"
+export { loadChanges } from "./database/loadChanges.ts"
+export { makeDatabase } from "./database/makeDatabase.ts"
+export type { CatchUp } from "./database/standby.ts"
+export { codeOf } from "./errors/codeOf.ts"
+export {
+  CollectionError,
+  type CollectionErrorReason,
+  errorIn,
+  isHalfRestored,
+  KvError,
+  type KvErrorCode,
+  type KvErrorReason
+} from "./errors/errors.ts"
+export { refuseOldNode, whyNodeIsTooOld } from "./errors/oldNode.ts"
+export type { BackupStatus } from "./events/BackupStatus.ts"
+export { type DatabaseEvent, guarded, listenerOf, makeWarn, type OnEvent, print } from "./events/events.ts"
+export {
+  type Backfill,
+  type CollectionInfo,
+  collectionNamed,
+  countersName,
+  findNames,
+  findShape,
+  findShapes,
+  indexNamed,
+  isQueue,
+  listBackfills,
+  listCollections,
+  type Relations,
+  readsAtOnce
+} from "./format/browse/collections.ts"
+export { type Count, countMax } from "./format/browse/counts.ts"
+export { countExpired, expiredCountMax } from "./format/browse/expired.ts"
+export { cellsOf, jsonOf, timeText, valueText } from "./format/browse/forPeople.ts"
+export type { QueueFailures } from "./format/browse/queueFailures.ts"
+export { overviewOfQueues, type QueueOverview, queueNames } from "./format/browse/queueStatus.ts"
+export {
+  backlogOf,
+  backlogOfGroup,
+  checkQueue,
+  deadLetterAt,
+  deadLettersWith,
+  hasDeadLetters,
+  messageAt,
+  messagesIn,
+  queueSummary,
+  statusOfQueue
+} from "./format/browse/queues.ts"
+export type { Reads } from "./format/browse/ranges.ts"
+export { browseRows, rowAt, rowsIn } from "./format/browse/rows.ts"
+export { sourceInFull, sourceLine } from "./format/browse/sourceText.ts"
+export type { StoredMessage } from "./format/browse/storedMessage.ts"
+export { type StoredRow, unlessForeign } from "./format/browse/storedRow.ts"
+export { kindOf, valueLimits } from "./format/Copier.ts"
+export { compareIndexes } from "./format/check/compareIndexes.ts"
+export type { IndexFault, IndexReport } from "./format/check/IndexReport.ts"
+export { Suspects } from "./format/check/Suspects.ts"
+export { withFoldGuard, withoutFoldGuard } from "./format/foldsInShape.ts"
+export { lacksField } from "./format/gaps.ts"
+export { storedEntriesOf } from "./format/indexEntries.ts"
+export type { IndexFields } from "./format/indexPaths.ts"
+export {
+  type KeyOf,
+  type KeyPart,
+  type KeyPartType,
+  type PrefixOf,
+  packKey,
+  tupleLength,
+  unpackKey
+} from "./format/key.ts"
+export { laneOf, priorityStep } from "./format/lanes.ts"
+export {
+  allIndexesOf,
+  countersDueBetween,
+  decodeRow,
+  describeStored,
+  encodeRow,
+  expiriesBetween,
+  expiryKey,
+  fillerKey,
+  indexOf,
+  join,
+  keyBytesMax,
+  progressKey,
+  type Range,
+  type Row,
+  restOf,
+  rowsOf,
+  serialKey,
+  shapeKey,
+  tuplesWith
+} from "./format/layout.ts"
+export { generatedId, isQueueKey, isQueueShape, type Message, queueKeys } from "./format/messages.ts"
+export { withoutGuards } from "./format/pathsInShape.ts"
+export { whyUnknownShape } from "./format/shapeVersion.ts"
+export { describeKey, shown, shownPath, textOf } from "./format/shown.ts"
+export { msOf } from "./format/timestamps.ts"
+export { copyOf, decodeValue, encodeValue } from "./format/values.ts"
+export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
+export { isTransient } from "./live/isTransient.ts"
+export type { LiveOptions } from "./live/LiveOptions.ts"
+export type { Lease, LockOptions } from "./locks/lock.ts"
+export type { Job } from "./queues/Attempt.ts"
+export type { PurgeOptions, QueuedMessage } from "./queues/backlog.ts"
+export { clockOffsetOf } from "./queues/clockOffsetOf.ts"
+export { type ConsumeOptions, type Consumer, defaultLease } from "./queues/consume.ts"
+export type { QueueCounts } from "./queues/counts.ts"
+export { loadCronLibrary } from "./queues/cron.ts"
+export type { DeadLetter } from "./queues/deadLetters.ts"
+export type { HeldGroup, HungHandler, QueueStatus } from "./queues/pausing.ts"
+export type { DeleteGroupOptions, QueueAccess } from "./queues/QueueAccess.ts"
+export { type Messages, type Queue, type QueueOptions, queue } from "./queues/queue.ts"
+export type { RepeatingJob, RepeatOptions } from "./queues/schedules.ts"
+export type { QueueSender, QueueWriter, SendOptions } from "./queues/send.ts"
+export { UnrecoverableError } from "./queues/UnrecoverableError.ts"
+export { isEqual } from "./schemas/compare.ts"
+export type { FieldStep } from "./schemas/fieldSteps.ts"
+export { inputOutlineOf } from "./schemas/inputOutlineOf.ts"
+export { partOf } from "./schemas/libraries.ts"
+export { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "./schemas/Outline.ts"
+export { basicTypesOf, type Output } from "./schemas/Output.ts"
+export { memoized, pathOf } from "./schemas/Part.ts"
+export { isUnchecked, outputOfField, outputPartOf, type Schema } from "./schemas/parts.ts"
+export { statedOutputsOf } from "./schemas/statedOutputs.ts"
+export type { Migration, ReversibleMigration } from "./schemas/upgraded.ts"
+export { encoded } from "./schemas/validated.ts"
+export { isFields } from "./schemas/withDefaults.ts"
+export { PageSize, pageBytesMax } from "./store/PageSize.ts"
+export { hasExpired, held, readPage, rowIn, scanRows } from "./store/storedRows.ts"
+export { areTimersFaked, type Clock, makeClock, makeRealClock, realClock, timerMsMax } from "./time/Clock.ts"
+export { type Duration, millisOf, msMax } from "./time/duration.ts"

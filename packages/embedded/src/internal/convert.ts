@@ -1,1 +1,0 @@
-export { type Conversion, convertDirectory, type Step, undoConversion } from "../convert/convert.ts"

@@ -1,1 +1,0 @@
-export { CommitBarrier } from "../host/durable/CommitBarrier.ts"

@@ -1,2 +1,0 @@
-export type { Loss } from "../salvage/Copy.ts"
-export { salvageToStage } from "../salvage/salvage.ts"

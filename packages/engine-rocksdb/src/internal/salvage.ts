@@ -1,2 +1,0 @@
-export { loadBinding } from "../binding.ts"
-export { rocksdbRemains } from "../remains.ts"

@@ -1,6 +1,0 @@
-export { BulkLoad, type LoadedFamilies } from "../directory/BulkLoad.ts"
-export { Journal, type JournalMemTable, type JournalSegment, readJournal } from "../journal/Journal.ts"
-export { journalPath, removeJournal } from "../journal/JournalFiles.ts"
-export { removeJournalMark } from "../journal/JournalMark.ts"
-export { readOps } from "../journal/opsCodec.ts"
-export { takeLock, takeMarkedLock } from "../lock/lockFile.ts"

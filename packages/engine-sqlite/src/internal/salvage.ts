@@ -1,8 +1,0 @@
-export { BulkLoad, type LoadedFamilies } from "../directory/BulkLoad.ts"
-export { readOps } from "../journal/opsCodec.ts"
-export { lockForReading, lockMarkerForReading } from "../lock/lockFile.ts"
-export { type Finding, type Remains, sqliteRemains } from "../salvage/data.ts"
-export type { Mismatch } from "../salvage/digests.ts"
-export { batchesAfter } from "../salvage/journals.ts"
-export { logRemains, wasLeftOpen } from "../salvage/log.ts"
-export { readFileSectors } from "../salvage/sectors.ts"

@@ -1,1 +1,0 @@
-export { testEngine } from "../plain/testEngine.ts"

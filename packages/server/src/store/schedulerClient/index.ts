@@ -1,1 +1,0 @@
-export * as GrpcSchedulerClient from "./GrpcSchedulerClient.ts"

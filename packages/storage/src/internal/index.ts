@@ -1,8 +1,0 @@
-export { LoadedRows } from "../backup/LoadedRows.ts"
-export { ClientOutage } from "../gc/endExpired.ts"
-export { RecentUses } from "../gc/RecentUses.ts"
-export { encodeLock } from "../mvcc/LockRecord.ts"
-export { decodeStoredLock } from "../mvcc/SharedLocks.ts"
-export { decodeWrite, encodeWrite, isChange } from "../mvcc/WriteRecord.ts"
-export { cancelScanWaits, type ScanCaller, scanCaller } from "../region/ScanSlots.ts"
-export { kvRead } from "../txn/read.ts"

@@ -1,6 +1,0 @@
-export { findAnomaly } from "../checkers/isolation.ts"
-export { type RunResult, runSeed } from "../runSeed.ts"
-export { clusterWorkloads } from "../workloads/clusterWorkloads.ts"
-export { Lists } from "../workloads/Lists.ts"
-export { putIndex, throughLookups } from "../workloads/lookups.ts"
-export { serializableOperations } from "../workloads/serializable.ts"
