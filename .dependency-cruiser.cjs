@@ -1,14 +1,61 @@
 // The import rules between packages, and between the folders of a package (docs/internals/architecture.md).
-const only = (name, from, allowed) => ({
-  name: `${name}-imports`,
-  comment: `${name} may import only ${allowed.length > 0 ? allowed.join(", ") : "nothing of ours"}`,
+const { readdirSync } = require("node:fs")
+
+/**
+ * The parts of the source, lowest first, each with the parts or files that it may import. A part is a package without its listed
+ * folders, or one such folder. `client` stands for the folders below its facade.
+ */
+const parts = {
+  "base/checksum": [],
+  "base/disk": [],
+  wire: ["base/checksum"],
+  "rpc/grpc": ["base/disk", "wire"],
+  "rpc/pd": ["rpc/grpc", "wire"],
+  engine: ["base/checksum", "base/disk"],
+  "engine-memory": ["engine"],
+  "engine-sqlite": ["base/checksum", "base/disk", "engine"],
+  // Its raft log is that of engine-sqlite.
+  "engine-rocksdb": ["base/disk", "engine", "engine-sqlite"],
+  core: ["base/checksum", "base/disk/failedRead.ts", "base/disk/shortage.ts", "engine", "wire"],
+  storage: ["core", "engine", "wire"],
+  // The scheduler knows no store. Of core, it needs only the definition of a quorum.
+  scheduler: ["core/raft/isQuorum.ts", "core/raftstore/codec/confState.ts", "engine", "wire"],
+  "scheduler/group": ["base/disk/failedRead.ts", "core", "engine", "scheduler", "wire"],
+  client: ["rpc/grpc", "rpc/pd", "wire"],
+  "client/facade": ["client", "wire"],
+  "server/config": ["core", "engine", "scheduler", "wire"],
+  server: ["base/disk", "core", "engine", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server/config", "storage", "wire"],
+  embedded: ["base/disk", "client", "client/facade", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "rpc/grpc", "scheduler", "storage", "wire"],
+  "database/format": ["wire"],
+  database: ["client", "client/facade", "database/format", "wire"],
+  sql: ["base/disk", "client", "client/facade", "database", "database/format", "engine"],
+  "backup/archive": ["base/disk", "wire"],
+  backup: ["backup/archive", "base/checksum", "base/disk", "client", "client/facade", "embedded", "wire"],
+  node: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "embedded", "engine", "engine-sqlite", "rpc/grpc", "scheduler", "scheduler/group/GroupLinks.ts", "server", "server/config", "storage", "wire"],
+  sim: ["client", "core", "engine", "engine-memory", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server", "storage", "wire"],
+  ctl: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "embedded", "engine", "node", "rpc/grpc", "server/config", "sql", "storage", "wire"],
+  reefkv: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core/raftstore/contract/StoreConfig.ts", "ctl", "database", "database/format", "embedded", "engine", "engine-sqlite", "node", "server/config/decode.ts", "server/events/eventLine.ts", "sim", "sql", "wire"]
+}
+
+/** The pattern for the files of a part. The entries of a package belong to no part, because they export from all. */
+const filesOf = (part) => {
+  const [name, folder] = part.split("/")
+  if (folder !== undefined) return `^packages/${name}/src/${folder}/`
+  const folders = Object.keys(parts).flatMap((other) => (other.startsWith(`${name}/`) ? `${other.split("/")[1]}/` : []))
+  return `^packages/${name}/src/${folders.length === 0 ? "" : `(?!${folders.join("|")}|index\\.ts|reports\\.ts)`}`
+}
+
+/** scripts/arrows.ts applies these rules also to the files behind the names that are imported from an entry. */
+const partRules = Object.entries(parts).map(([part, allowed]) => ({
+  name: `part-${part.replace("/", "-")}-imports`,
+  comment: `${part} may import only ${allowed.length > 0 ? allowed.join(", ") : "nothing of ours"}`,
   severity: "error",
-  from: { path: `^${from}/src/` },
+  from: { path: filesOf(part) },
   to: {
-    path: "^(packages|apps|bench|chaos|conformance)/",
-    pathNot: [`^${from}/`, ...allowed.map((p) => `^packages/${p}/`)]
+    path: Object.keys(parts).filter((other) => other !== part && !allowed.includes(other)).map(filesOf),
+    pathNot: ["/src/index\\.ts$", ...allowed.filter((one) => one.endsWith(".ts")).map((file) => `^packages/${file.replace("/", "/src/")}$`)]
   }
-})
+}))
 
 /** The pattern for the files of a folder. The folder `open` also includes the file `open.ts` beside it. */
 const pathOf = (parent, folder) => `^${parent}/${folder}${folder === "open" ? "[/.]" : "/"}`
@@ -27,6 +74,7 @@ const folders = (name, parent, rows) =>
 
 const folderRules = [
   ...folders("database", "packages/database/src", [
+    ["format"],
     ["errors"],
     ["time", "events"],
     ["calls"],
@@ -36,16 +84,14 @@ const folderRules = [
     ["collections"],
     ["queues"],
     ["live"],
-    ["database"],
-    ["internal"]
+    ["database"]
   ]),
   ...folders("reefkv", "packages/reefkv/src", [
     ["backup"],
     ["cluster"],
     ["open"],
     ["betterAuth", "drizzle", "keyValueAdapters", "kvConnect", "simulation"],
-    ["cli"],
-    ["internal"]
+    ["cli"]
   ]),
   ...folders("collections", "packages/database/src/collections", [
     ["definitions"],
@@ -76,7 +122,7 @@ const folderRules = [
     ["runner"],
     ["gc"],
     ["locks"],
-    ["testing", "internal"]
+    ["testing"]
   ]),
   ...folders("engine-sqlite", "packages/engine-sqlite/src", [
     ["contract"],
@@ -89,8 +135,7 @@ const folderRules = [
     ["log", "table"],
     ["data", "directory", "salvage"],
     ["space"],
-    ["store"],
-    ["internal"]
+    ["store"]
   ]),
   ...folders("scheduler", "packages/scheduler/src", [
     ["common"],
@@ -105,7 +150,7 @@ const folderRules = [
     ["state"],
     ["gc", "stores", "regions", "timers"]
   ]),
-  ...folders("network-client", "packages/network-client/src", [
+  ...folders("client", "packages/client/src", [
     ["contract", "time"],
     ["servers"],
     ["pd", "tracing"],
@@ -115,9 +160,9 @@ const folderRules = [
     ["raw", "txn"],
     ["watch"],
     ["clients"],
-    ["internal"]
+    ["facade"]
   ]),
-  ...folders("txn", "packages/network-client/src/txn", [
+  ...folders("txn", "packages/client/src/txn", [
     ["contract", "buffer"],
     ["requests", "call"],
     ["history", "locks"],
@@ -134,12 +179,11 @@ const folderRules = [
     ["host"],
     ["sharing", "toNode"],
     ["clients"],
-    ["convert", "salvage"],
-    ["internal"]
+    ["convert", "salvage"]
   ]),
   ...folders("sharing", "packages/embedded/src/sharing", [["protocol"], ["owner", "guest"], ["open"]]),
-  ...folders("client", "packages/client/src", [["facade"], ["internal"]]),
   ...folders("server", "packages/server/src", [
+    ["config"],
     ["contract"],
     ["access"],
     ["port"],
@@ -149,6 +193,7 @@ const folderRules = [
     ["parts"]
   ]),
   ...folders("backup", "packages/backup/src", [
+    ["archive"],
     ["common"],
     ["endpoint"],
     ["base"],
@@ -156,16 +201,15 @@ const folderRules = [
     ["writer"],
     ["replay"],
     ["handover"],
-    ["service"],
-    ["internal"]
+    ["service"]
   ]),
-  ...folders("process", "packages/process/src", [
+  ...folders("node", "packages/node/src", [
     ["settings", "runtime", "queues"],
     ["security", "dashboard"],
     ["backup"],
     ["servers"],
     ["node", "local"],
-    ["testing", "internal"]
+    ["testing"]
   ]),
   ...folders("server-store", "packages/server/src/store", [
     ["transport", "schedulerClient"],
@@ -173,6 +217,11 @@ const folderRules = [
     ["status"]
   ])
 ]
+
+/** The patterns for the files that packages export. */
+const entries = readdirSync(`${__dirname}/packages`).flatMap((name) =>
+  Object.values(require(`./packages/${name}/package.json`).exports).map((entry) => `^packages/${name}/${(entry.default ?? entry).slice(2)}$`)
+)
 
 // swc parses `using`, but the visitor that finds the imports throws at it.
 const { Visitor } = require("@swc/core/Visitor")
@@ -186,42 +235,7 @@ Visitor.prototype.visitStatement = function (statement) {
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
   forbidden: [
-    only("checksum", "packages/checksum", []),
-    only("disk", "packages/disk", []),
-    only("archive", "packages/archive", ["disk", "wire"]),
-    only("engine", "packages/engine", ["checksum", "disk"]),
-    only("wire", "packages/wire", ["checksum"]),
-    only("engine-memory", "packages/engine-memory", ["engine"]),
-    only("engine-sqlite", "packages/engine-sqlite", ["checksum", "disk", "engine"]),
-    // Its raft log is that of engine-sqlite.
-    only("engine-rocksdb", "packages/engine-rocksdb", ["disk", "engine", "engine-sqlite"]),
-    only("core", "packages/core", ["checksum", "engine", "wire"]),
-    only("scheduler", "packages/scheduler", ["core", "engine", "wire"]),
-    {
-      name: "scheduler-knows-no-store",
-      comment: "of core, the scheduler may import only the definition of a quorum",
-      severity: "error",
-      from: { path: "^packages/scheduler/src/" },
-      to: { path: "^packages/core/", pathNot: "^packages/core/src/internal/quorum\\.ts$" }
-    },
-    only("scheduler-group", "packages/scheduler-group", ["core", "engine", "scheduler", "wire"]),
-    only("storage", "packages/storage", ["core", "engine", "wire"]),
-    only("config", "packages/config", ["core", "engine", "scheduler", "wire"]),
-    only("process", "packages/process", ["backup", "client", "config", "core", "database", "disk", "embedded", "engine", "engine-sqlite", "format", "grpc", "scheduler", "server", "storage", "wire"]),
-    only("grpc", "packages/grpc", ["disk", "wire"]),
-    only("pd-client", "packages/pd-client", ["grpc", "wire"]),
-    only("sim-world", "packages/sim-world", ["core", "engine", "engine-memory", "grpc", "network-client", "pd-client", "scheduler", "scheduler-group", "server", "storage", "wire"]),
-    only("sim", "packages/sim", ["archive", "backup", "client", "config", "core", "ctl", "embedded", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "format", "grpc", "network-client", "pd-client", "process", "reefkv", "scheduler", "scheduler-group", "server", "sim-world", "storage", "wire"]),
-    only("ctl", "packages/ctl", ["backup", "client", "config", "core", "database", "disk", "embedded", "engine", "format", "grpc", "network-client", "process", "sql", "storage", "wire"]),
-    only("backup", "packages/backup", ["archive", "checksum", "client", "disk", "embedded", "wire"]),
-    only("format", "packages/format", ["wire"]),
-    only("database", "packages/database", ["client", "format", "wire"]),
-    only("sql", "packages/sql", ["client", "database", "disk", "engine", "format"]),
-    only("reefkv", "packages/reefkv", ["backup", "client", "ctl", "database", "disk", "embedded", "engine", "format", "network-client", "process", "sim-world", "sql", "wire"]),
-    only("server", "packages/server", ["config", "core", "disk", "engine", "grpc", "pd-client", "scheduler", "scheduler-group", "storage", "wire"]),
-    only("network-client", "packages/network-client", ["grpc", "pd-client", "wire"]),
-    only("embedded", "packages/embedded", ["client", "core", "disk", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "grpc", "network-client", "scheduler", "storage", "wire"]),
-    only("client", "packages/client", ["network-client", "wire"]),
+    ...partRules,
     {
       name: "raft-is-pure",
       comment: "one Raft group knows nothing of regions, engines, messages on the wire, or Effect's runtime",
@@ -232,23 +246,23 @@ module.exports = {
     ...folderRules,
     {
       name: "examples-use-offered-entries",
-      comment: "users copy the examples, and an internal entry may change in any release",
+      comment: "users copy the examples, and a private package may change in any release",
       severity: "error",
-      from: { path: "^examples/" },
-      to: { path: ["^packages/[^/]+/src/internal/", "^(reefkv|@reefkv/[^/]+)/internal($|/)"] }
+      from: { path: "^examples/", pathNot: "^examples/test/" },
+      to: { path: "^packages/(?!reefkv/)" }
     },
     {
       name: "packages-know-no-app",
       severity: "error",
       from: { path: "^packages/" },
-      to: { path: "^(apps|bench|chaos|conformance)/" }
+      to: { path: "^(apps|bench|tests)/" }
     },
     {
       name: "no-reaching-into-src",
       comment: "a package is entered through its exports",
       severity: "error",
       from: { path: "^(packages|apps)/([^/]+)/" },
-      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", "/src/index\\.ts$", "/src/[^/]+/index\\.ts$", "^packages/server/src/store/deadlock/index\\.ts$", "/src/internal/[^/]+\\.ts$"] }
+      to: { path: "^packages/[^/]+/src/", pathNot: ["^$1/$2/", ...entries] }
     },
     { name: "no-unresolved", severity: "error", from: { pathNot: "^packages/[^/]+/(test|scripts)/" }, to: { couldNotResolve: true, pathNot: "^bun" } }
   ],
@@ -257,7 +271,7 @@ module.exports = {
     skipAnalysisNotInRules: true,
     doNotFollow: { path: "node_modules" },
     // Tests may look at anything of their own package.
-    exclude: { path: ["(^|/)node_modules/(?!@reefkv/)", "^(packages|apps)/[^/]+/test/"] },
+    exclude: { path: ["(^|/)node_modules/(?!@reefkv/)", "^(packages|apps)/[^/]+/test/", "^tests/(sim/test|product)/"] },
     // Its own parser cannot read `import type`.
     parser: "swc",
     enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "bun", "default"], extensions: [".ts", ".js"] }

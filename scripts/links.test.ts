@@ -13,10 +13,12 @@ const documents = listed.stdout
   .split("\n")
   .filter((path) => existsSync(join(root, path)))
 
-test("no document imports an internal entry", () => {
-  const internalImport = /(from|import\(?|require\() *["'](npm:)?(reefkv|@reefkv\/[\w-]+)\/internal\b/
-  expect('import { x } from "@reefkv/core/internal"').toMatch(internalImport)
-  expect(documents.filter((path) => internalImport.test(readFileSync(join(root, path), "utf8")))).toEqual([])
+test("no page of the manual imports a private package", () => {
+  const privateImport = /(from|import\(?|require\() *["'](npm:)?@reefkv\//
+  expect('import { x } from "@reefkv/core"').toMatch(privateImport)
+  const pages = documents.filter((path) => /^(README|docs\/(?!internals\/)|packages\/reefkv\/)/.test(path))
+  expect(pages.length).toBeGreaterThan(20)
+  expect(pages.filter((path) => privateImport.test(readFileSync(join(root, path), "utf8")))).toEqual([])
 })
 
 test("no link between documents is dead", () => {

@@ -75,16 +75,14 @@ test("exports are found through renames and stars, with types and inherited memb
   expect(exportNames(apiPage(project.entries))).toEqual(names.map((name) => `reefkv ${name}`))
 })
 
-test("internal entries and private packages are neither listed nor described", () => {
-  const internal = { "./internal": "./ours.ts", "./internal/worker": "./ours.ts" }
+test("private packages are neither listed nor described", () => {
   using project = entriesWith({
-    "package.json": JSON.stringify({ name: "reefkv", exports: { "./internals": "./more.ts", ...internal } }),
+    "package.json": JSON.stringify({ name: "reefkv", exports: { "./more": "./more.ts" } }),
     "more.ts": files["more.ts"],
-    "ours.ts": "export const helper: number = 1",
     "../hidden/package.json": JSON.stringify({ name: "@reefkv/hidden", exports: { ".": "./ours.ts" } }),
     "../hidden/ours.ts": "export const helper: number = 1"
   })
-  expect(exportNames(apiPage(project.entries))).toEqual(["reefkv/internals size"])
+  expect(exportNames(apiPage(project.entries))).toEqual(["reefkv/more size"])
   expect(apiPage(project.entries)).not.toContain("helper")
 })
 

@@ -17,11 +17,12 @@ const filesIn = (row: string): Array<string> => row.match(/(?<=`)[\w-]+(\/[\w-]+
 
 const pathOf = (file: string): string | undefined => {
   const [owner = "", ...rest] = file.split("/")
-  const candidates = [`packages/${owner}/test`, `apps/${owner}/test`].flatMap((at) =>
+  const home = owner === "sim" ? "tests/sim" : `packages/${owner}`
+  const candidates = [`${home}/test`, `apps/${owner}/test`].flatMap((at) =>
     ["", ".system", ".hunt"].map((tier) => `${at}/${rest.join("/")}${tier}.test.ts`)
   )
   // A suite that several tests run is no test file itself.
-  const suites = ["src", "test"].map((at) => `packages/${owner}/${at}/${rest.join("/")}.ts`)
+  const suites = ["src", "test"].map((at) => `${home}/${at}/${rest.join("/")}.ts`)
   return [...candidates, ...suites].find((path) => existsSync(join(root, path)))
 }
 

@@ -12,7 +12,7 @@ const guideProgram = /\/example-\d+\.ts$/
 /** The tests of the product, their support files, and the suites that packages share. */
 export const testSources = (): Sources =>
   new Map(
-    ["{packages,apps}/*/test/**", "{bench,chaos,examples}/test/**", "packages/*/src/testing"]
+    ["{packages,apps,tests}/*/test/**", "tests/product/**", "{bench,examples}/test/**", "packages/*/src/testing"]
       .flatMap((folder) => [...new Bun.Glob(`${folder}/*.{ts,tsx}`).scanSync(root)])
       .map((file) => file.replaceAll("\\", "/"))
       .filter((file) => !file.includes("/node_modules/") && !guideProgram.test(file))
@@ -25,7 +25,7 @@ const drawsCases =
   /\bfc\.(assert|check|sample)\(|\b(seedOr|seedRange|simulate)\(|\bnewSeed\b|REEFKV_SEED("\]| \?\?|.*\} = process)/
 
 /** For `simulate` the variable means "only this seed", but these tests need the many seeds that they ask for. */
-const ofSimulate = /^packages\/reefkv\/test\/(mistakes|simulation)\//
+const ofSimulate = /^tests\/product\/(mistakes|simulation)\//
 
 /** Its bound of two seconds holds for the network of its own seed. Other seeds draw up to 16 times the latency. */
 const withBoundOfItsSeed = "tests/product/contention.hunt.test.ts"

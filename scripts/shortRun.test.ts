@@ -32,16 +32,16 @@ test("the short run covers every package, and the core", () => {
   const packagesOf = (files) => new Set(files.flatMap((file) => file.match(/^packages\/[^/]+/) ?? []))
   expect(packagesOf(short)).toEqual(packagesOf(testFiles()))
   const required = [
-    "core/test/raft/safety",
-    "core/test/raftstore/workers/splitCheck",
-    "scheduler/test/regions/splits",
-    ...["memory", "rocksdb", "sqlite"].map((engine) => `engine-${engine}/test/conformance`),
+    "packages/core/test/raft/safety",
+    "packages/core/test/raftstore/workers/splitCheck",
+    "packages/scheduler/test/regions/splits",
+    ...["memory", "rocksdb", "sqlite"].map((engine) => `packages/engine-${engine}/test/conformance`),
     "tests/product/hermitage/embedded",
     "tests/sim/test/group/faults",
     "tests/sim/test/workloads/quickScenarios",
     "tests/product/guide/readmeExample"
   ]
-  expect(required.filter((name) => !short.includes(`packages/${name}.test.ts`))).toEqual([])
+  expect(required.filter((name) => !short.includes(`${name}.test.ts`))).toEqual([])
 })
 
 test("flags without a folder, a file or a name select nothing", () => {

@@ -2,9 +2,7 @@ import { expect, test } from "bun:test"
 import { filesOf, root, testFiles, tierOf } from "./tiers.ts"
 
 test("every test file of the project is in a tier", () => {
-  const everywhere = [
-    ...new Bun.Glob("{packages,apps,bench,chaos,conformance,examples,scripts}/**/*.test.*").scanSync(root)
-  ]
+  const everywhere = [...new Bun.Glob("{packages,apps,bench,tests,examples,scripts}/**/*.test.*").scanSync(root)]
   expect(testFiles()).toEqual(everywhere.filter((file) => !file.includes("node_modules")).sort())
   expect([...filesOf("quick"), ...filesOf("system"), ...filesOf("hunt")].sort()).toEqual(testFiles())
 })

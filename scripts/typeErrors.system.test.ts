@@ -14,7 +14,7 @@ test("the compiler refuses every line that a test expects it to refuse, and acce
   try {
     writeFileSync(join(folder, "accepted.ts"), `// ${directive}\nexport const one = 1\n`)
     const tests = testFiles().filter((file) => readFileSync(join(root, file), "utf8").includes(directive))
-    const typed = [...new Bun.Glob("packages/*/test/*.types.ts").scanSync(root)]
+    const typed = [...new Bun.Glob("tests/product/*.types.ts").scanSync(root)]
     const files = ["accepted.ts", ...[...tests, ...typed].map((file) => join(root, file))]
     const config = { extends: join(root, "tsconfig.json"), compilerOptions: { incremental: false }, include: [], files }
     writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config))

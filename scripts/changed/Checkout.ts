@@ -20,7 +20,7 @@ export const writeAtomically = (path: string, data: string | Uint8Array): void =
 
 /** These files get probes. A test depends on any other file as a whole. */
 export const hasProbes = (file: string): boolean =>
-  /^(packages|apps)\/[^/]+\/src\/.*(?<!\.d)\.ts$/.test(file) && !file.includes("/generated/")
+  /^((packages|apps)\/[^/]+|tests\/sim)\/src\/.*(?<!\.d)\.ts$/.test(file) && !file.includes("/generated/")
 
 const scanners = { ts: new Bun.Transpiler({ loader: "ts" }), tsx: new Bun.Transpiler({ loader: "tsx" }) }
 

@@ -9,7 +9,8 @@ const range = (first: number, count: number): ReadonlyArray<number> =>
   Array.from({ length: count }, (_, i) => first + i)
 
 /** The simulator, the apps and the support for tests are not the product. */
-export const isProduct = (file: string): boolean => hasProbes(file) && !/^apps\/|^packages\/sim|\/testing\//.test(file)
+export const isProduct = (file: string): boolean =>
+  hasProbes(file) && !/^(apps|tests|packages\/sim)\/|\/testing\//.test(file)
 
 export const allLines = (checkout: Checkout, files: ReadonlyArray<string>): Lines =>
   new Map(files.map((file) => [file, range(1, checkout.textOf(file).split("\n").length)]))

@@ -128,9 +128,7 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
         ? name
         : `function ${name}`
     const isAmbiguous = all.some((one) => one.name === name && one.source !== source)
-    return isAmbiguous && /\/packages\/(client|network-client|embedded)\//.test(source.path)
-      ? `${name} of db.raw`
-      : name
+    return isAmbiguous && /\/packages\/(client|embedded)\//.test(source.path) ? `${name} of db.raw` : name
   }
   const linksTo = (declarations: ReadonlyArray<Declaration>): string =>
     [

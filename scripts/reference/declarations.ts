@@ -37,19 +37,14 @@ interface Manifest {
   readonly exports: Readonly<Record<string, string | { readonly default: string }>>
 }
 
-/** An entry `./internal`, or one below it, serves only the packages of this repository. */
-const isInternal = (subpath: string): boolean => /^\.\/internal($|\/)/.test(subpath)
-
 /** The entries of `reefkv`, which is the only package that users can install. */
 export const entriesOf = (root: string): ReadonlyArray<Entry> => {
   const folder = join(root, "packages/reefkv")
   const { exports, name }: Manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
-  return Object.entries(exports)
-    .filter(([subpath]) => !isInternal(subpath))
-    .map(([subpath, target]) => ({
-      specifier: name + subpath.slice(1),
-      source: Source.of(join(folder, typeof target === "string" ? target : target.default))
-    }))
+  return Object.entries(exports).map(([subpath, target]) => ({
+    specifier: name + subpath.slice(1),
+    source: Source.of(join(folder, typeof target === "string" ? target : target.default))
+  }))
 }
 
 /** Undefined for a module of another project. */

@@ -1,6 +1,7 @@
 /** Three processes of `reefkv node` with default settings: the cluster that a user gets without tuning. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { entryIn } from "../entryIn.ts"
 import { freePort, spawnChild, until } from "../process/child.ts"
 import { openControl, settleTimeoutMs } from "./control.ts"
 import { type Engine, keepsFiles, ownRoot, type ReefCluster, startReef, untilReplicated } from "./reefkv.ts"
@@ -27,7 +28,7 @@ const leaderOf = async (address: string): Promise<string | undefined> => {
 /** A checkout from before the command `reefkv node` runs a scheduler and three stores instead. */
 export const startDefaultNodes = async (options: DefaultNodesOptions): Promise<DefaultCluster> => {
   const { directory, engine, root = ownRoot } = options
-  if (!existsSync(join(root, "packages/node/src/node"))) return startReef({ ...options, stores: nodes })
+  if (!existsSync(join(entryIn(root, "process", "node"), "../node"))) return startReef({ ...options, stores: nodes })
   const hasFiles = await keepsFiles(engine)
   const peers: Array<string> = []
   while (peers.length < nodes) peers.push(`127.0.0.1:${await freePort()}`)

@@ -4,6 +4,7 @@
  */
 import { join, resolve } from "node:path"
 import { engineKinds } from "@reefkv/engine"
+import { entryIn } from "../entryIn.ts"
 import { temporaryDirectory } from "../process/temporaryDirectory.ts"
 import { startDefaultNodes } from "./defaultNodes.ts"
 import { etcdVersion, startEtcd } from "./etcd.ts"
@@ -29,9 +30,9 @@ export const otherName = (engine: string): string => `${engine}, the other`
 
 /** The other version may have fewer engines. */
 const enginesOf = async (root: string): Promise<ReadonlyArray<unknown>> => {
-  const config: { readonly engineKinds?: unknown } = await import(join(root, "packages/config/src/index.ts"))
-  if (!Array.isArray(config.engineKinds)) throw new Error(`--against: ${root} does not name its engines`)
-  return config.engineKinds
+  const engine: { readonly engineKinds?: unknown } = await import(entryIn(root, "config", "engine"))
+  if (!Array.isArray(engine.engineKinds)) throw new Error(`--against: ${root} does not name its engines`)
+  return engine.engineKinds
 }
 
 /** The versions of an engine to measure: this one, and the other if there is one that has the engine. */

@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { join } from "node:path"
 import type { EngineFactory } from "@reefkv/engine"
 import { messageOf } from "@reefkv/wire"
+import { entryIn } from "../entryIn.ts"
 import type { Footprint, Micro, Suite } from "./Suite.ts"
 import { sample, settle, type Trial } from "./sample.ts"
 
@@ -62,7 +63,7 @@ export const titleOf = ({ name, variant }: Pick<Row, "name" | "variant">): strin
 export const makeRunner = async ({ directory, engines, root }: RunnerOptions): Promise<Runner> => {
   const folder = join(root, "bench/src/micro")
   const { Effect }: typeof import("effect") = await import(Bun.resolveSync("effect", folder))
-  const { loadEngine }: typeof import("@reefkv/node") = await import(Bun.resolveSync("@reefkv/process", folder))
+  const { loadEngine }: typeof import("@reefkv/node") = await import(entryIn(root, "process", "node"))
   const kept: typeof import("./Suite.ts") = await import(join(folder, "Suite.ts"))
   const factories = new Map<string, EngineFactory>()
   for (const engine of engines) factories.set(engine, await Effect.runPromise(loadEngine(engine)))

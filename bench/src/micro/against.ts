@@ -49,7 +49,7 @@ export const checkCheckout = (path: string): string => {
   const { version } = JSON.parse(readFileSync(manifest, "utf8")) as { version: string }
   if (Bun.semver.order(version, "0.6.0") < 0)
     throw refuse(`has version ${version}, but bench micro can only run the rows of 0.6 and later`)
-  if (!existsSync(join(root, "bench/node_modules/@reefkv/process")))
+  if (!existsSync(join(root, "bench/node_modules/@reefkv/engine")))
     throw refuse("has no installed packages; run `bun install` there first")
   return root
 }

@@ -3,7 +3,7 @@ import { createInterface } from "node:readline"
 import { open } from "../src/clients/open.ts"
 
 // The modules that are loaded on demand, while this process may still read them.
-await Promise.all(["../src/internal/index.ts", "@reefkv/engine-sqlite"].map((name) => import(name)))
+await Promise.all(["../src/index.ts", "@reefkv/engine-sqlite"].map((name) => import(name)))
 await Promise.all(
   ["owner/GuestServer", "guest/connectToOwner", "open/followOwner"].map((name) => import(`../src/sharing/${name}.ts`))
 )

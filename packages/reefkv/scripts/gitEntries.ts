@@ -22,8 +22,7 @@ const built = load("${source}")
 ${lines.join("\n")}\n`
 }
 
-for (const [name, source] of Object.entries(manifest.exports)) {
-  if (name === "./internal") continue
+for (const source of Object.values(manifest.exports)) {
   const file = Bun.file(join(home, "git/generated", `${basename(source, ".ts")}.js`))
   const entry = await entryOf(source)
   if (!process.argv.includes("--check")) await file.write(entry)

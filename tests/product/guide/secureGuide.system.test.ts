@@ -90,7 +90,7 @@ test("the limits that the guide names are those of the code", async () => {
   const names = [...table.matchAll(/\(((?:`\w+`(?:, )?)+)\)/g)].flatMap(([, list = ""]) => list.match(/\w+/g) ?? [])
   const packages = join(import.meta.dir, "../../../packages")
   const sources: Array<string> = []
-  for await (const path of new Bun.Glob("{grpc,server,storage,wire}/src/**/*.ts").scan(packages)) {
+  for await (const path of new Bun.Glob("{rpc,server,storage,wire}/src/**/*.ts").scan(packages)) {
     sources.push(readFileSync(join(packages, path), "utf8"))
   }
   const code = sources.join("\n")

@@ -427,7 +427,7 @@ withNodes("a first write loads little code, and nothing of the continuous backup
   const files = urls.filter((url) => url.includes("/node_modules/reefkv/")).map((url) => Bun.fileURLToPath(url))
   const sources = files.flatMap(sourcesOf)
   expect(sources).toContain("packages/embedded/src/host/Host.ts")
-  const later = /^packages\/(archive|backup|server|scheduler-group)\/|openWithBackup/
+  const later = /^packages\/(backup|server|scheduler\/src\/group)\/|openWithBackup/
   expect(sources.filter((source) => later.test(source))).toEqual([])
   expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(startBytesMax)
 })
@@ -685,7 +685,7 @@ test("the package is small, with all that npm installs", () => {
   expect(bytesOf(built)).toBeGreaterThan(1_000_000)
   const sdkBytes = statSync(join(built, "awsSdk.cjs")).size
   expect(sdkBytes).toBeLessThan(awsSdkBytesMax)
-  const manual = ["apps", "conformance", "deploy", "docs", "examples", "packages"]
+  const manual = ["apps", "deploy", "docs", "examples", "packages", "tests"]
   const pages = ["CHANGELOG.md", "llms.txt", "reefkv.example.toml", "reefkv-scheduler.example.toml"]
   const manualBytes =
     manual.reduce((sum, folder) => sum + bytesOf(join(built, folder)), 0) +

@@ -10,7 +10,7 @@ import { inCheckout, open } from "../salvage/product.ts"
 import { PlannedFailure } from "./Feature.ts"
 import { same } from "./Model.ts"
 
-const { embeddedOf }: typeof import("@reefkv/database") = await import(inCheckout("database/src/internal/index.ts"))
+const { embeddedOf }: typeof import("@reefkv/database") = await import(inCheckout("database/src/index.ts"))
 
 export interface Opened {
   readonly db: Database

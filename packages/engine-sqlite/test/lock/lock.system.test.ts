@@ -74,7 +74,7 @@ test.skipIf(process.platform !== "linux")(
 
 test.skipIf(process.platform !== "linux")("a lack of descriptors does not make a marker count as read-only", () => {
   const program = `import { openSync } from "node:fs"
-    import { canLockMarker } from "@reefkv/engine/internal"
+    import { canLockMarker } from "@reefkv/engine"
     try { for (;;) openSync("/dev/null", "r") } catch {}
     try { console.log(canLockMarker(process.argv[1])) } catch (error) { console.log(error.code) }`
   const command = ["sh", "-c", 'ulimit -n 256 && exec "$@"', "sh", process.execPath, "-e", program, import.meta.path]

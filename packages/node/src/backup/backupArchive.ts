@@ -15,7 +15,7 @@ export type BackupValues = Values<typeof schedulerKeys>["backup"]
  * The encryption keys and credentials from the options of `open`. They are kept apart from the settings, so that no
  * message and no route can show them.
  */
-export const BackupSecrets = Context.Reference<Access>("@reefkv/process/BackupSecrets", {
+export const BackupSecrets = Context.Reference<Access>("@reefkv/node/BackupSecrets", {
   defaultValue: () => ({})
 })
 

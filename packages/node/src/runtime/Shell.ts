@@ -27,7 +27,7 @@ export interface Shell {
   readonly hasFinished?: Effect.Effect<void>
 }
 
-export const Shell = Context.Reference<Shell>("@reefkv/process/Shell", {
+export const Shell = Context.Reference<Shell>("@reefkv/node/Shell", {
   defaultValue: () => ({ printLine: (text) => Console.log(text), mustFinish: Effect.void })
 })
 

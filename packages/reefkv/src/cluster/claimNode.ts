@@ -61,7 +61,7 @@ const takeDescriptorLock: TakeLock = (path) => {
 }
 
 const loadLock = (): Promise<TakeLock> =>
-  import("@reefkv/node").then(
+  import("@reefkv/engine-sqlite").then(
     ({ takeMarkedLock }): TakeLock => {
       // Check the runtime first, because this lock uses SQLite, which would crash an old runtime.
       const problem = runtimeProblem()

@@ -1,6 +1,6 @@
 /**
  * A store's part in the stop of a node with a continuous backup: `backuppb.Backup/NoteStop`. The protocol is described in
- * `stopWithBackup.ts` of @reefkv/process.
+ * `stopWithBackup.ts` of @reefkv/node.
  *
  * Invariant: while `isSealed` is true, this store has admitted no write since a flush of the backup that covered all
  * stores. Writes are admitted again when the stopped nodes have returned, or when their notes have expired and the

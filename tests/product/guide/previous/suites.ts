@@ -13,7 +13,7 @@ export interface Suite {
 }
 
 const guides = (names: string): string => `docs/guide/{${names}}.md`
-const library = "packages/reefkv/test"
+export const library = "packages/reefkv/test"
 
 export const suites: ReadonlyArray<Suite> = [
   {

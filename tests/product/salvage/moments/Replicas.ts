@@ -11,9 +11,8 @@ import { type EngineName, type Limits, setLimits, storeLayer } from "./engines.t
 import { afterFirstCheckMs, type Findings, noFindings, patienceMs, type Subject } from "./Subject.ts"
 import { threadsAsleep } from "./time.ts"
 
-const sim: typeof import("../../../../packages/sim/src/index.ts") = await import(
-  inCheckout("sim-world/src/internal/index.ts")
-)
+const sim: typeof import("../../../../packages/sim/src/index.ts") = await import(inCheckout("sim/src/index.ts"))
+const { defaultStoreConfig } = await import(inCheckout("core/src/index.ts"))
 
 const pollMs = 5
 const everything = { start: new Uint8Array(), end: new Uint8Array(), limit: 1_000 }
@@ -47,7 +46,7 @@ export class Replicas implements Subject {
       disk: { syncMaxMs: 0, writeMaxMs: 0 },
       clockDrift: 0,
       store: {
-        ...sim.defaultStoreConfig,
+        ...defaultStoreConfig,
         regionHeartbeatIntervalMs: 500,
         // The simulated network does not tell the receiver that a stream has broken.
         snapshotTimeoutMs: 2_000,

@@ -2,9 +2,9 @@
 import { startVirtualTime } from "../../virtualTime.ts"
 import { inCheckout } from "../product.ts"
 
-const client = await import(inCheckout("client/src/internal/index.ts"))
-const { realTimers } = await import(inCheckout("network-client/src/internal/index.ts"))
-startVirtualTime({ ...client, realTimers })
+const client = await import(inCheckout("client/src/index.ts"))
+const { realTimers } = client
+startVirtualTime(client)
 
 const virtualNow = Date.now
 

@@ -28,7 +28,7 @@ export const sourceOf = (file: string): string => {
 /** Lists the files that mutants may change: all source files except the simulator's own and generated files. */
 const files = (): ReadonlyArray<string> => {
   listed ??= [...new Bun.Glob("*/src/**/*.ts").scanSync(packages)]
-    .filter((file) => !/^sim(-world)?\//.test(file) && !file.includes("/generated/"))
+    .filter((file) => !file.startsWith("sim/") && !file.includes("/generated/"))
     .sort()
   return listed
 }

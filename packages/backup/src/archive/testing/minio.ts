@@ -8,7 +8,7 @@ import type { Subprocess } from "bun"
 
 /**
  * The timeout for MinIO's start. It reads `TEST_TIME_SCALE` itself, because this package must not import `scaled` from
- * @reefkv/process.
+ * @reefkv/node.
  */
 const startMsMax = 60_000 * Number(process.env["TEST_TIME_SCALE"] || 1)
 const lookIntervalMs = 50

@@ -3,7 +3,7 @@
  * PD 7.5 and 8.5 have service safe points instead, and keep the txn safe point in an etcd key. Source: pd `pkg/gc`;
  * client-go `tikv/compatible_txn_safe_point_loader.go`.
  */
-import { etcdserverpb, pdpb, services } from "@reefkv/wire"
+import { etcdserverpb, type mvccpb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { toBytes, toText } from "../../../contract/Bytes.ts"
 import type { KvError } from "../../../contract/KvError.ts"
@@ -35,7 +35,7 @@ export class PdGc {
   }
 
   /** Reads a key from PD's etcd. If `end` is given, it reads the first key in `[key, end)`. */
-  read(key: string, deadlineMs: number, end = "") {
+  read(key: string, deadlineMs: number, end = ""): Effect.Effect<mvccpb.KeyValue | undefined, KvError> {
     const request = etcdserverpb.RangeRequest.create({ key: toBytes(key), rangeEnd: toBytes(end), limit: 1 })
     return Effect.map(
       callEtcdUntil(this.routing.pd, services.KV.methods.Range, request, deadlineMs),
