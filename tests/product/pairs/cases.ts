@@ -70,12 +70,12 @@ const coveringGroups = (salt: string): Array<Array<string>> => {
 
 /** A constant whose name begins like this is not reached on the other ways. */
 const waysByPrefix: Readonly<Record<string, ReadonlyArray<Way>>> = {
-  "grpc/": ["one-node", "three-nodes"],
+  "rpc/grpc/": ["one-node", "three-nodes"],
   "server/": ["three-nodes"],
   // The rows must be in the file, and a case can flush only the engine of its own process.
   "engine-sqlite/": ["owner"],
-  "network-client/store/": ["one-node", "three-nodes"],
-  "network-client/routing/runBatch.EMBEDDED_": ["memory", "owner"]
+  "client/store/": ["one-node", "three-nodes"],
+  "client/routing/runBatch.EMBEDDED_": ["memory", "owner"]
 }
 
 /**

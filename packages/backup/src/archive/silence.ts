@@ -4,7 +4,7 @@
  */
 import { Context, Effect } from "effect"
 
-export const OnSilence = Context.Reference<(message: string) => void>("@reefkv/archive/OnSilence", {
+export const OnSilence = Context.Reference<(message: string) => void>("@reefkv/backup/OnSilence", {
   defaultValue: () => () => {}
 })
 

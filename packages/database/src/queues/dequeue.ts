@@ -1,7 +1,7 @@
 /**
  * Chooses the messages of one take, the transaction in which a consumer leases messages. The highest priority comes
  * first. Within a priority the groups are served round robin, and the messages without a group count as one more group.
- * Each pair of priority and group has its own key range, called a lane; see lanes.ts of @reefkv/format.
+ * Each pair of priority and group has its own key range, called a lane; see format/lanes.ts.
  */
 import { firstLaneAt, hasLane, laneOf, laneStep, lanesEnd, priorityStep } from "../format/lanes.ts"
 import { generatedId, type QueueKey, queueKeys, serialOf } from "../format/messages.ts"

@@ -1,6 +1,6 @@
 /**
  * The local clock of this process, used for leases and waits. Stored times come from the cluster's clock instead
- * (`timestamps.ts` of @reefkv/format).
+ * (`format/timestamps.ts`).
  */
 import { realTimers } from "@reefkv/client"
 

@@ -1,4 +1,4 @@
-/** The flags of all commands that take text. They refuse an empty value: see `emptyValues.ts` in the package `config`. */
+/** The flags of all commands that take text. They refuse an empty value: see `emptyValues.ts` in `server/src/config`. */
 import { emptyProblem, isRefusedAsEmpty } from "@reefkv/server"
 import { Config } from "effect"
 import { Flag } from "effect/cli"

@@ -65,7 +65,7 @@ export interface Address {
 const TCP_KEEPALIVE_MS = 60_000
 /**
  * How long clients get to close their connections after the last call, before the server closes them. Until then, a
- * client's write does not fail. A client that acts later must read before it writes (afterInput.ts in network-client).
+ * client's write does not fail. A client that acts later must read before it writes (afterInput.ts in the package `client`).
  */
 const CLOSE_MS = 1_000
 

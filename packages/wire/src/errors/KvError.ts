@@ -1,5 +1,5 @@
 /**
- * The error that programs receive. It is defined in this package because both the clients and `@reefkv/format` throw
+ * The error that programs receive. It is defined in this package because both the client and `database` throw
  * it.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Derives the workloads `late/NAME`, which add late requests and paused clients (LateRequests.ts of sim-world) to the
+ * Derives the workloads `late/NAME`, which add late requests and paused clients (LateRequests.ts of the package `sim`) to the
  * workload `NAME`. They are separate workloads, so that the seeds of `NAME` keep their runs.
  */
 import { defaultSchedulerConfig } from "@reefkv/scheduler"

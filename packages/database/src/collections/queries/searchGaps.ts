@@ -1,6 +1,6 @@
 /**
  * Adds gap rows to a search. A gap row does not store an indexed value, but gets the value from a default when the row
- * is read. See gaps.ts in `@reefkv/format`.
+ * is read. See format/gaps.ts.
  */
 
 import type { KvSnapshot } from "@reefkv/client"

@@ -1,6 +1,6 @@
 /**
  * Finds the fields of a definition whose gaps must be listed, and records these fields in the shape. A gap is a row
- * that lacks a field for which a read supplies a default. See gaps.ts in `@reefkv/format`.
+ * that lacks a field for which a read supplies a default. See format/gaps.ts.
  */
 
 import type { ConstantDefault, DefaultedField } from "../../format/gaps.ts"

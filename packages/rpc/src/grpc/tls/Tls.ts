@@ -42,7 +42,7 @@ export interface Security {
 }
 
 /** The certificates and the token for all connections and ports that are opened where this reference is provided. */
-export const Security = Context.Reference<Security>("@reefkv/grpc/Security", {
+export const Security = Context.Reference<Security>("@reefkv/rpc/Security", {
   defaultValue: () => ({ tls: undefined })
 })
 
