@@ -1,10 +1,7 @@
 /** The requests and the bytes of an archive, beside another checkout. Each measurement has its own process (costsProgram.ts). */
 import { resolve } from "node:path"
-import { fileURLToPath } from "node:url"
 import { ownRoot } from "../cluster/reefkv.ts"
 import type { Cell } from "../report.ts"
-
-const program = fileURLToPath(new URL("costsProgram.ts", import.meta.url))
 
 /** The first three are requests of the writer. */
 export type Usage = Record<"create" | "list" | "read" | "restore" | "objects" | "megabytes", number>
@@ -36,6 +33,7 @@ const loads = [
 export const costParts = loads.map(({ part }) => part)
 
 const measure = async (root: string, counts: ReadonlyArray<number>): Promise<Usage> => {
+  const program = resolve(root, "bench/src/backup/costsProgram.ts")
   const child = Bun.spawn([process.execPath, program, root, ...counts.map(String)], { stdout: "pipe" })
   const [text, code] = await Promise.all([new Response(child.stdout).text(), child.exited])
   if (code !== 0) throw new Error(`the measurement of ${root} ended with ${code}`)

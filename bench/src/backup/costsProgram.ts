@@ -1,33 +1,26 @@
 /**
- * One measurement of costs.ts with the packages of the checkout `root`: a base, then one write a second, then a restore. The store
- * and its writer run on the virtual time of that checkout's tests. It prints the result as JSON.
+ * One measurement of costs.ts: a base, then one write a second, then a restore. The store and its writer run on the virtual
+ * time of the tests. It prints the result as JSON. Each checkout runs its own copy of this program.
  */
 import { join } from "node:path"
-import type * as Archives from "@reefkv/backup"
-import type * as Backups from "@reefkv/backup"
-import type * as Embedded from "@reefkv/embedded"
+import { type Archive, embeddedEndpoint, makeMemoryArchive, restoreAt, runWriter } from "@reefkv/backup"
+import { makeKv } from "@reefkv/client"
+import { makeEmbeddedClient } from "@reefkv/embedded"
 import { firstNotBelow } from "@reefkv/wire"
-import type * as Effects from "effect"
-import type * as Reefkv from "reefkv"
+import { Effect, Option, type Scope, Stream } from "effect"
+import { collection, type Database, unchecked } from "reefkv"
 import { seedDefault, seededRandom } from "../process/seeded.ts"
 import type { Usage } from "./costs.ts"
 
 const [root = "", ...counts] = process.argv.slice(2)
 const [rowsInBase = 0, seconds = 0, rowsPerWrite = 1] = counts.map(Number)
-const load = (name: string, from = "bench") => import(Bun.resolveSync(name, join(root, from)))
-const { Effect, Option, Stream }: typeof Effects = await load("effect")
-const { makeMemoryArchive }: typeof Archives = await load("@reefkv/archive/internal")
-const { embeddedEndpoint, restoreAt, runWriter }: typeof Backups = await load("@reefkv/backup/internal")
-const { makeEmbeddedClient }: typeof Embedded = await load("@reefkv/embedded/internal", "packages/reefkv")
-const { collection, unchecked }: typeof Reefkv = await load("reefkv")
-const { makeKv }: typeof import("@reefkv/client") = await load("./src/facade/Kv.ts", "packages/client")
 
 interface VirtualTime {
   readonly store: { close(): Promise<void> }
-  run<A, E>(effect: Effects.Effect.Effect<A, E, Effects.Scope.Scope>): Promise<A>
-  process(options: object, store: object): Reefkv.Database
+  run<A, E>(effect: Effect.Effect<A, E, Scope.Scope>): Promise<A>
+  process(options: object, store: object): Database
 }
-const time: VirtualTime = await (await load("../packages/reefkv/test/virtualStore.ts")).virtualStore()
+const time: VirtualTime = await (await import(join(root, "tests/product/virtualStore.ts"))).virtualStore()
 await time.store.close()
 
 const namesPerPage = 1_000
@@ -36,7 +29,7 @@ const { objects, requests } = memory
 /** The archive in memory sorts all names for each list, which is too slow for a day. */
 const names: Array<string> = []
 const placeOf = (name: string): number => firstNotBelow(names.length, (at) => names[at]! < name)
-const archive: Archives.Archive = {
+const archive: Archive = {
   ...memory,
   create: (name, content) =>
     Effect.tap(memory.create(name, content), (answer) =>

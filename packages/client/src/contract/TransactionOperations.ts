@@ -35,7 +35,10 @@ export interface TransactionOperations {
    * at once, within the same timeout, and then has to read.
    */
   presumeAbsence(): Presumption | undefined
-  /** Fails the transaction with `error`, and writes nothing. Has no effect once its function has ended. */
+  /**
+   * Fails the transaction with `error`, and writes nothing. Has no effect once its function has ended.
+   * @internal The published declarations cannot name `KvError`, which needs Effect.
+   */
   abandon(error: KvError): void
 }
 
