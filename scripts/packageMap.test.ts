@@ -22,7 +22,7 @@ test.each([
   const rows = Array.from(table.matchAll(/^\| `(.*?)` \|/gm), ([, rooms = ""]) => rooms.split("`, `"))
   const entries = readdirSync(join(root, house), { withFileTypes: true })
   const rooms = entries
-    .filter((entry) => entry.isDirectory() || house !== "packages/reefkv/src")
+    .filter((entry) => entry.isDirectory() || house.endsWith("/collections"))
     .map(({ name }) => name)
   expect(rows.flat().sort()).toEqual(rooms.sort())
   const pathOf = (room: string): string => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
