@@ -1,4 +1,4 @@
-/** `tests/producting`: an empty database for each test, a way to move its clock, and a simulated cluster with faults. */
+/** `reefkv/testing`: an empty database for each test, a way to move its clock, and a simulated cluster with faults. */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"

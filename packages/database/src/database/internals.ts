@@ -1,5 +1,5 @@
 /**
- * What `reefkv/sql` and `tests/producting` need of a database. These are properties of `db.raw` and not of `db`, so that
+ * What `reefkv/sql` and `reefkv/testing` need of a database. These are properties of `db.raw` and not of `db`, so that
  * they are also found through a proxy of the database.
  */
 import type { ByteStore, Kv, Store } from "@reefkv/client"
@@ -30,7 +30,7 @@ export interface Embedded {
 /** This symbol is not global, because a host can only be used by the copy of this package that has made it. */
 const host = Symbol("host")
 /**
- * This symbol is global, because a bundler can give `tests/producting` its own copy of this module. Increase the number
+ * This symbol is global, because a bundler can give `reefkv/testing` its own copy of this module. Increase the number
  * whenever `Embedded` changes.
  */
 const embedded = Symbol.for("reefkv/embedded/2")

@@ -1,4 +1,4 @@
-/** The object `db.raw`. It also carries the internals that `reefkv/sql`, `tests/producting` and the adapters need. */
+/** The object `db.raw`. It also carries the internals that `reefkv/sql`, `reefkv/testing` and the adapters need. */
 import type { ByteStore, Store } from "@reefkv/client"
 import { defaultTimeoutMs } from "@reefkv/client"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
