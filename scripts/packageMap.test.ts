@@ -21,14 +21,12 @@ test.each([
 ])("the map has each folder of %s, in the enforced order", (house, table) => {
   const rows = Array.from(table.matchAll(/^\| `(.*?)` \|/gm), ([, rooms = ""]) => rooms.split("`, `"))
   const entries = readdirSync(join(root, house), { withFileTypes: true })
-  const rooms = entries
-    .filter((entry) => entry.isDirectory() || house.endsWith("/collections"))
-    .map(({ name }) => name)
+  const rooms = entries.filter((entry) => entry.isDirectory() || house.endsWith("/collections")).map(({ name }) => name)
   expect(rows.flat().sort()).toEqual(rooms.sort())
   const pathOf = (room: string): string => `^${house}/${room}${room === "open" ? "[/.]" : "/"}`
   for (const [level, row] of rows.entries()) {
     for (const room of row) {
-      const rule = rules.find(({ from }) => from.path === pathOf(room))
+      const rule = rules.findLast(({ from }) => from.path === pathOf(room))
       expect(rule?.to.pathNot).toEqual([room, ...rows.slice(0, level).flat()].map(pathOf))
     }
   }

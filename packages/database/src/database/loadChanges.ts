@@ -7,6 +7,7 @@ import { copyRowsModule } from "../collections/bulk/copyFrom.ts"
 import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
 import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
+import { consumerLoopModule } from "../queues/consume.ts"
 import { passingFieldsModule } from "../schemas/patched.ts"
 
 type Changes = typeof import("./rareChanges.ts")
@@ -18,7 +19,7 @@ let loaded: Changes | undefined
  * because virtual time does not wait for an import.
  */
 export const loadChanges = async (): Promise<Changes> => {
-  const modules = [loadRowsModule, copyRowsModule, groupByModule, passingFieldsModule]
+  const modules = [loadRowsModule, copyRowsModule, groupByModule, passingFieldsModule, consumerLoopModule]
   await Promise.all([loadIndexSteps(), ...modules.map(({ load }) => load())])
   loaded ??= await import("./rareChanges.ts")
   return loaded

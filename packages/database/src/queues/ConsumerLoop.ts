@@ -3,7 +3,7 @@
 import { deferredMs } from "../background/Background.ts"
 import { errorIn } from "../errors/errors.ts"
 import { generatedId, serialOf } from "../format/messages.ts"
-import { Attempt, type Worker, windDownMs } from "./Attempt.ts"
+import { Attempt, type Worker } from "./Attempt.ts"
 import { DamagedMessages } from "./DamagedMessages.ts"
 import { FinishedJobs } from "./FinishedJobs.ts"
 import type { Acknowledge, Taken } from "./JobLease.ts"
@@ -13,6 +13,7 @@ import type { Stored } from "./QueueRows.ts"
 import { QueueWatch, type TakeResult } from "./QueueWatch.ts"
 import { messagesOf } from "./queue.ts"
 import { StartOrder } from "./StartOrder.ts"
+import { handBackMsMax, windDownMs } from "./stopTimes.ts"
 import { type Batch, messagesAtOnce, Taker, type TakerOptions } from "./Taker.ts"
 import { TakeState } from "./TakeState.ts"
 
@@ -46,15 +47,12 @@ export interface ConsumerSettings<Output> {
   readonly sender: Worker<Output>["sender"]
   /** Aborted when the consumer must take no more messages. */
   readonly stopped: AbortSignal
+  /** Called when a stopped consumer stops waiting for its jobs. */
+  readonly giveUp: () => void
 }
 
 /** The pause before a take is retried after an error of the store. */
 const pauseMs = 1_000
-/**
- * How long `stop` waits for the messages of interrupted jobs to be returned to the queue. After that, their leases are
- * left to expire.
- */
-export const handBackMsMax = 3_000
 
 export class ConsumerLoop<Output> {
   private readonly host: ConsumerHost
@@ -69,9 +67,6 @@ export class ConsumerLoop<Output> {
   /** The generated ids of the jobs that count towards `concurrency`. */
   private readonly working = new Set<string>()
   private readonly allEnded = new AbortController()
-  private readonly givingUp = Promise.withResolvers<void>()
-  /** Resolves when a stopped consumer stops waiting for its jobs. */
-  readonly givenUp = this.givingUp.promise
   private reportedVersion = 0
   private hasStartedRepair = false
   /** A plain callback, because repeated `Promise.race` calls would accumulate memory while a long handler runs. */
@@ -253,6 +248,6 @@ export class ConsumerLoop<Output> {
     )
     for (const attempt of running) void attempt.interrupt(reason)
     await clock.pause(windDownMs + handBackMsMax, allEnded.signal)
-    this.givingUp.resolve()
+    this.settings.giveUp()
   }
 }

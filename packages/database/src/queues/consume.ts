@@ -3,11 +3,12 @@
  * function runs. If this process dies, the lease ends and another consumer takes the message.
  */
 import { checkingSurplus, checkOptions, checkSignal, hold } from "@reefkv/client"
+import { onDemand } from "../calls/onDemand.ts"
 import { errorIn } from "../errors/errors.ts"
 import { shown } from "../format/shown.ts"
 import { type Duration, millisOf, msMax } from "../time/duration.ts"
 import type { Job } from "./Attempt.ts"
-import { type ConsumerHost, ConsumerLoop } from "./ConsumerLoop.ts"
+import type { ConsumerHost } from "./ConsumerLoop.ts"
 import { messagesOf, type Queue } from "./queue.ts"
 import { type RetryOptions, retryDelayOf } from "./retries.ts"
 import type { QueueSender } from "./send.ts"
@@ -60,6 +61,9 @@ export interface Consumer extends AsyncDisposable {
 export const defaultLease: Duration = "30s"
 const concurrencyMax = 1_000
 
+/** Imported on demand, so that a program without consumers starts sooner. */
+export const consumerLoopModule = onDemand(() => import("./ConsumerLoop.ts"))
+
 /**
  * Starts a consumer. In the result, `stopped` is aborted when the consumer takes no more messages, and `ended` resolves
  * when its jobs have ended too.
@@ -83,11 +87,15 @@ export const consume = <Input, Output>(
     host.closing,
     ...(options.signal === undefined ? [] : [options.signal])
   ])
-  const loop = new ConsumerLoop(host, queue, { concurrency, stopTimeoutMs, limits, handle, sender, stopped })
-  const ended = hold(loop.run())
+  const { promise: givenUp, resolve: giveUp } = Promise.withResolvers<void>()
+  const run = async (): Promise<void> => {
+    const { ConsumerLoop } = consumerLoopModule.loaded ?? (await consumerLoopModule.load())
+    await new ConsumerLoop(host, queue, { concurrency, stopTimeoutMs, limits, handle, sender, stopped, giveUp }).run()
+  }
+  const ended = hold(run())
   const stop = (): Promise<void> => {
     stopping.abort()
-    return Promise.race([ended, loop.givenUp])
+    return Promise.race([ended, givenUp])
   }
   return { consumer: checkingSurplus({ stop, [Symbol.asyncDispose]: stop }, { stop: 0 }), stopped, ended }
 }
