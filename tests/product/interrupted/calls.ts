@@ -58,8 +58,6 @@ const writableList: Examples = {
   patch: (a) => a.patch({ user: "u1" }),
   delete: (a) => a.delete()
 }
-/** Its writes exist only to reject. */
-const queryList: Examples = { ...writableList, explain: (a) => a.explain({ total: true }) }
 
 const reader = (ofList: Examples): Examples => ({
   get: (a) => a.get(5),
@@ -69,7 +67,12 @@ const reader = (ofList: Examples): Examples => ({
   expiresIn: (a) => a.expiresIn(5),
   count: (a) => a.count(),
   list: [[(a) => a.list({ offset: 1, limit: 3 }), ofList]],
-  find: [[(a) => a.find({ user: "u1" }, { sort: [{ on: "mail", reverse: true }], limit: 2 }), queryList]],
+  find: [
+    [
+      (a) => a.find({ user: "u1" }, { sort: [{ on: "mail", reverse: true }], limit: 2 }),
+      { ...ofList, explain: (a) => a.explain({ total: true }) }
+    ]
+  ],
   by: [
     [(a) => a.by("user", "u1"), ofList],
     [(a, { rows }) => (rows.name === "paths" ? a.by("tags[]", "a") : a.by("mail", "m1")), ofList]
