@@ -4,14 +4,10 @@ import type { Backlog } from "./backlog.ts"
 import type { ConsumeOptions, Consumer } from "./consume.ts"
 import type { QueueCounts } from "./counts.ts"
 import type { DeadLetters } from "./deadLetters.ts"
+import type { DeleteGroupOptions } from "./deleteGroup.ts"
 import type { Pausing } from "./pausing.ts"
 import type { Schedules } from "./schedules.ts"
 import type { QueueWriter } from "./send.ts"
-
-export interface DeleteGroupOptions {
-  /** Also frees the ids that begin with this text and that `keepId` still reserves. Such an id records no group. */
-  readonly idPrefix?: string
-}
 
 /** Sends and consumes the messages of a queue. */
 export interface QueueAccess<Input, Output>

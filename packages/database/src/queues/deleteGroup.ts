@@ -28,11 +28,15 @@ import {
 import { shown } from "../format/shown.ts"
 import { encodeValue } from "../format/values.ts"
 import { pageBytesMax } from "../store/PageSize.ts"
-import type { DeleteGroupOptions } from "./QueueAccess.ts"
 import type { QueueHost } from "./QueueHost.ts"
 import { QueueRows, type Stored, without } from "./QueueRows.ts"
 import { checkName, innerTransaction, type Messages } from "./queue.ts"
 import { isMessage, keyOf, positionOf, valueIn } from "./storedForm.ts"
+
+export interface DeleteGroupOptions {
+  /** Also frees the ids that begin with this text and that `keepId` still reserves. Such an id records no group. */
+  readonly idPrefix?: string
+}
 
 /** The most rows that one transaction deletes. */
 const rowsAtOnce = 128

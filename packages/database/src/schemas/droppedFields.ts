@@ -10,13 +10,13 @@ import { CollectionError, type CollectionErrorDetails } from "../errors/errors.t
 import { eachElement } from "../format/indexPaths.ts"
 import { shownPath } from "../format/shown.ts"
 import { baseOf } from "./bases.ts"
+import { type Fields, isFields } from "./Fields.ts"
 import { isUnset } from "./hidden.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "./leaves.ts"
 import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "./matchElements.ts"
 import { anything, areOtherMembers, isOpen, isSameVariant, type Outline, variantsOf } from "./Outline.ts"
 import { transformsContainers, unknownsIn } from "./quickChecks.ts"
-import { type Fields, isFields } from "./withDefaults.ts"
 
 export interface Write {
   readonly outline: Outline

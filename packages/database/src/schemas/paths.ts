@@ -1,10 +1,10 @@
 /** Follows a path of `differencesOf` through a value or a schema. */
 import { deepCopyOf } from "./copies.ts"
+import { isFields } from "./Fields.ts"
 import { inputOutlineOf } from "./inputOutlineOf.ts"
 import { hasParts, outlinesIn, partAt } from "./leaves.ts"
 import { anything, type Outline } from "./Outline.ts"
 import type { Schema } from "./Part.ts"
-import { isFields } from "./withDefaults.ts"
 
 type Path = ReadonlyArray<unknown>
 

@@ -1,9 +1,9 @@
 /** The top-level fields that a schema states as required in both its input and its output. */
 import { orElse } from "./compare.ts"
+import { type Fields, isFields } from "./Fields.ts"
 import type { Output } from "./Output.ts"
 import { memoized, type Schema } from "./Part.ts"
 import { statedOutputsOf } from "./statedOutputs.ts"
-import { type Fields, isFields } from "./withDefaults.ts"
 
 /**
  * Returns whether an output can be any value. That includes a default and the result of `overwrite`, because zod

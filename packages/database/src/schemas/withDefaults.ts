@@ -11,8 +11,6 @@ import { partOf } from "./libraries.ts"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "./Part.ts"
 import { isUnchecked, mayHaveDefaults } from "./parts.ts"
 
-export { type Fields, isFields }
-
 /**
  * The parts that were added to a value, with their paths and the objects that hold them. All elements of an array share
  * one path.

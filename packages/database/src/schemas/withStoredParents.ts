@@ -6,9 +6,10 @@
 import { lacksField } from "../format/gaps.ts"
 import { eachElement, stepsOf } from "../format/indexPaths.ts"
 import { isEqual } from "./compare.ts"
+import { type Fields, isFields } from "./Fields.ts"
 import { andThen, memoized, type Schema } from "./Part.ts"
 import { isOnPath, valueSourcesOf } from "./valueSources.ts"
-import { type Added, type Fields, isFields, withDefaults } from "./withDefaults.ts"
+import { type Added, withDefaults } from "./withDefaults.ts"
 
 export interface WithReferences {
   readonly schema: Schema
