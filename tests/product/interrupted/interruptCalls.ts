@@ -5,7 +5,7 @@
 import { expect, spyOn } from "bun:test"
 import { loadIndexCheck } from "../../../packages/database/src/collections/schemaChanges/loadIndexCheck.ts"
 import { loadChanges } from "../../../packages/database/src/database/loadChanges.ts"
-import { loadCronLibrary } from "../../../packages/database/src/queues/cron.ts"
+import { loadCronLibrary } from "../../../packages/database/src/queues/schedules/cron.ts"
 import { CollectionError, KvError } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 import {

@@ -7,7 +7,7 @@ import { copyRowsModule } from "../collections/bulk/copyFrom.ts"
 import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
 import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
-import { consumerLoopModule } from "../queues/consume.ts"
+import { consumerLoopModule } from "../queues/consuming/consume.ts"
 import { passingFieldsModule } from "../schemas/patched.ts"
 
 type Changes = typeof import("./rareChanges.ts")

@@ -5,7 +5,7 @@
 import { KvError } from "@reefkv/client"
 import { printable, terminalLine } from "@reefkv/wire"
 import { describeStored } from "../format/layout.ts"
-import { describeGroupRow } from "../queues/groupNames.ts"
+import { describeGroupRow } from "../queues/stored/groupNames.ts"
 
 export const throwNamed = (error: unknown): never => {
   throw named(error)

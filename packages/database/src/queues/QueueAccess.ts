@@ -1,13 +1,14 @@
 /** The type of `db.in(queue)`. */
-import type { Job } from "./Attempt.ts"
-import type { Backlog } from "./backlog.ts"
-import type { ConsumeOptions, Consumer } from "./consume.ts"
-import type { QueueCounts } from "./counts.ts"
-import type { DeadLetters } from "./deadLetters.ts"
-import type { DeleteGroupOptions } from "./deleteGroup.ts"
-import type { Pausing } from "./pausing.ts"
-import type { Schedules } from "./schedules.ts"
-import type { QueueWriter } from "./send.ts"
+
+import type { Backlog } from "./administration/backlog.ts"
+import type { DeadLetters } from "./administration/deadLetters.ts"
+import type { DeleteGroupOptions } from "./administration/deleteGroup.ts"
+import type { Pausing } from "./administration/pausing.ts"
+import type { ConsumeOptions, Consumer } from "./consuming/consume.ts"
+import type { Job } from "./jobs/Attempt.ts"
+import type { Schedules } from "./schedules/schedules.ts"
+import type { QueueWriter } from "./sending/send.ts"
+import type { QueueCounts } from "./stored/counts.ts"
 
 /** Sends and consumes the messages of a queue. */
 export interface QueueAccess<Input, Output>

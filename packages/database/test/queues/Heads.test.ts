@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { laneStep, priorityStep } from "../../src/format/lanes.ts"
-import { Heads } from "../../src/queues/Heads.ts"
-import { keyAt } from "../../src/queues/keyOrder.ts"
+import { keyAt } from "../../src/queues/stored/keyOrder.ts"
+import { Heads } from "../../src/queues/taking/Heads.ts"
 
 test("with more groups than there is room for, each one has a turn again and again", async () => {
   const groups = 16_400

@@ -1,8 +1,8 @@
 /** Which moves the promoter starts, and what takes see of them. The test decides how each transaction ends. */
 import { expect, test } from "bun:test"
 import { KvError } from "../../../reefkv/src/index.ts"
-import { Heads } from "../../src/queues/Heads.ts"
-import { Promoter } from "../../src/queues/Promoter.ts"
+import { Heads } from "../../src/queues/taking/Heads.ts"
+import { Promoter } from "../../src/queues/taking/Promoter.ts"
 
 const makePromoter = () => {
   const moves = []

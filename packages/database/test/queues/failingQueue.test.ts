@@ -7,7 +7,7 @@ import { changeQueue } from "../../../node/src/index.ts"
 import { findFailures } from "../../src/format/browse/queueFailures.ts"
 import { laneOf } from "../../src/format/lanes.ts"
 import { queueKeys } from "../../src/format/messages.ts"
-import { readPlan } from "../../src/queues/readPlan.ts"
+import { readPlan } from "../../src/queues/administration/readPlan.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"

@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type DatabaseTransaction, KvError, queue } from "../../../reefkv/src/index.ts"
-import { FinishedJobs } from "../../src/queues/FinishedJobs.ts"
-import { Rivals } from "../../src/queues/Rivals.ts"
+import { FinishedJobs } from "../../src/queues/jobs/FinishedJobs.ts"
+import { Rivals } from "../../src/queues/taking/Rivals.ts"
 import { none, work } from "./jobWorld.ts"
 
 let world: VirtualStore

@@ -21,7 +21,7 @@ const skip = async (ms: number) => {
 const fail = () => Promise.reject(new Error("no"))
 
 class InvalidAddress extends UnrecoverableError {}
-const copy = await import(`../../src/queues/UnrecoverableError.ts?${"copy"}`)
+const copy = await import(`../../src/queues/definitions/UnrecoverableError.ts?${"copy"}`)
 
 test.each([
   ["its class", UnrecoverableError],

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test"
 // Virtual time would run on while the first `repeat` waits for this import.
-import "../../src/queues/cronLibrary.ts"
+import "../../src/queues/schedules/cronLibrary.ts"
 import { queue, unchecked } from "../../../reefkv/src/index.ts"
-import { dueOccurrences, parseCron } from "../../src/queues/cron.ts"
-import { ambiguitiesOf } from "../../src/queues/cronDoubts.ts"
+import { dueOccurrences, parseCron } from "../../src/queues/schedules/cron.ts"
+import { ambiguitiesOf } from "../../src/queues/schedules/cronDoubts.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
 const { events, pause, rows, start, world } = jobWorld()
