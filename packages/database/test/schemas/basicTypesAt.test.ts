@@ -6,7 +6,7 @@ import { z } from "zod"
 import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
 import { eachElement } from "../../src/format/indexPaths.ts"
-import { basicTypesAt } from "../../src/schemas/basicTypesAt.ts"
+import { basicTypesAt } from "../../src/schemas/structure/basicTypesAt.ts"
 
 const zodLike = (z) =>
   z.object({

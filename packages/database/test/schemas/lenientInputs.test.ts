@@ -8,7 +8,7 @@ import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
 import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection } from "../../../reefkv/src/index.ts"
-import { typeMismatchesIn } from "../../src/schemas/typeMismatches.ts"
+import { typeMismatchesIn } from "../../src/schemas/validation/typeMismatches.ts"
 
 let runs = 0
 const orZero = (given) => {

@@ -8,7 +8,7 @@ import { z } from "zod"
 import * as mini from "zod/mini"
 import { z as z3 } from "zod/v3"
 import { unchecked } from "../../../reefkv/src/index.ts"
-import { typeMismatchesIn } from "../../src/schemas/typeMismatches.ts"
+import { typeMismatchesIn } from "../../src/schemas/validation/typeMismatches.ts"
 
 const pathsIn = (schema, value) => typeMismatchesIn(schema, value).map(({ path }) => path.join("."))
 

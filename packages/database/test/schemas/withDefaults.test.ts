@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import * as v from "valibot"
 import { z } from "zod"
-import { withDefaults } from "../../src/schemas/withDefaults.ts"
+import { withDefaults } from "../../src/schemas/migrations/withDefaults.ts"
 
 const zodLeaf = z.object({ n: z.number().default(7) })
 const valibotLeaf = v.object({ n: v.optional(v.number(), 7) })

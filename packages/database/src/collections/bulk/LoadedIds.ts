@@ -8,7 +8,7 @@
  */
 import type { StoreTransaction } from "@reefkv/client"
 import { unpackKey } from "../../format/key.ts"
-import { isFields } from "../../schemas/Fields.ts"
+import { isFields } from "../../schemas/structure/Fields.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
 import { keepIds, lockIds, lockLastId, nextId, recordId, reserveIds } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"

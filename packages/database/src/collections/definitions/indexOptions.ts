@@ -12,8 +12,8 @@ import {
   stepsOf
 } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
-import { partOf } from "../../schemas/libraries.ts"
-import { outputOfField, outputPartOf, type Schema } from "../../schemas/parts.ts"
+import { partOf } from "../../schemas/libraries/libraries.ts"
+import { outputOfField, outputPartOf, type Schema } from "../../schemas/structure/parts.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 
 interface Definition {

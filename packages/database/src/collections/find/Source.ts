@@ -3,7 +3,7 @@
  * fields, followed by a list of values or a range for one more field.
  */
 import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "../../format/indexPaths.ts"
-import { memoized } from "../../schemas/Part.ts"
+import { memoized } from "../../schemas/libraries/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.ts"
 import { valuesMax } from "../queries/queryByAny.ts"

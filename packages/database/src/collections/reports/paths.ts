@@ -1,10 +1,10 @@
 /** The paths that name one value of a row, such as `price.cents`. */
 import { hasElements, stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
-import { orElse } from "../../schemas/compare.ts"
-import type { Outputs } from "../../schemas/Output.ts"
-import type { Schema } from "../../schemas/Part.ts"
-import { statedOutputsOf } from "../../schemas/statedOutputs.ts"
+import type { Schema } from "../../schemas/libraries/Part.ts"
+import type { Outputs } from "../../schemas/structure/Output.ts"
+import { statedOutputsOf } from "../../schemas/structure/statedOutputs.ts"
+import { orElse } from "../../schemas/values/compare.ts"
 
 export interface ValuePath {
   readonly name: string

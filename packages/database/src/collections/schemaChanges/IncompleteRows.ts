@@ -3,7 +3,7 @@
 import { compareBytes } from "@reefkv/wire"
 import type { IndexReport } from "../../format/check/IndexReport.ts"
 import { type KeyPart, unpackKey } from "../../format/key.ts"
-import { lacksAnyOf, requiredFieldsOf } from "../../schemas/requiredFields.ts"
+import { lacksAnyOf, requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 const keysMax = 100

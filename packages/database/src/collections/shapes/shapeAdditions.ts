@@ -1,5 +1,5 @@
 /** Computes what the first write of a definition must add to the collection's stored shape. */
-import { oldestVersionOf } from "../../schemas/upgraded.ts"
+import { oldestVersionOf } from "../../schemas/migrations/upgraded.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isQueueRows } from "../definitions/queueRows.ts"
 import { isSameReference } from "../definitions/references.ts"

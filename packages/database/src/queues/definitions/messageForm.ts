@@ -4,8 +4,8 @@
  * which version to use.
  */
 import type { Shapes } from "../../collections/shapes/shapes.ts"
-import { olderForm } from "../../schemas/olderForm.ts"
-import { oldestVersionOf, type Versioned } from "../../schemas/upgraded.ts"
+import { olderForm } from "../../schemas/migrations/olderForm.ts"
+import { oldestVersionOf, type Versioned } from "../../schemas/migrations/upgraded.ts"
 
 export interface VersionedQueue extends Versioned {
   readonly name: string

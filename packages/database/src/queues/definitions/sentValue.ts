@@ -5,12 +5,12 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import { withoutSurplus } from "../../schemas/declaredNames.ts"
-import { revealed } from "../../schemas/hidden.ts"
-import { isUnchecked, type Schema } from "../../schemas/parts.ts"
-import { mayHoldStored, writtenOver } from "../../schemas/rewritten.ts"
-import { run } from "../../schemas/steps.ts"
-import { validatedNow, type Wait } from "../../schemas/validated.ts"
+import { isUnchecked, type Schema } from "../../schemas/structure/parts.ts"
+import { revealed } from "../../schemas/unknownFields/hidden.ts"
+import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
+import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"
+import { run } from "../../schemas/validation/steps.ts"
+import { validatedNow, type Wait } from "../../schemas/validation/validated.ts"
 
 /** The stored message that a job is handling, and its schema. */
 export interface Origin {

@@ -9,7 +9,7 @@ import { terminalLine } from "@reefkv/wire"
 import { errorIn } from "../../errors/errors.ts"
 import { allSchedules, queueKeys, type Schedule, type Serial, scheduleNameOf } from "../../format/messages.ts"
 import { shown } from "../../format/shown.ts"
-import { contentOf, isEqual } from "../../schemas/compare.ts"
+import { contentOf, isEqual } from "../../schemas/values/compare.ts"
 import { type LaneOptions, laneFields } from "../definitions/laneOptions.ts"
 import {
   checkName,

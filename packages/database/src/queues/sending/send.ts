@@ -8,7 +8,7 @@ import { errorIn } from "../../errors/errors.ts"
 import { hasLane, laneOf, queueMsAfter, queueMsOf } from "../../format/lanes.ts"
 import { generatedId, type Message, type QueueKey, queueKeys, type Serial, stateOf } from "../../format/messages.ts"
 import { shown } from "../../format/shown.ts"
-import { isUnchecked } from "../../schemas/parts.ts"
+import { isUnchecked } from "../../schemas/structure/parts.ts"
 import { type Duration, millisOf } from "../../time/duration.ts"
 import { type LaneOptions, laneFields } from "../definitions/laneOptions.ts"
 import {

@@ -7,7 +7,7 @@ import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { batchInputBytesMax } from "../../../src/collections/bulk/LoadBatch.ts"
-import { declaredNamesOf } from "../../../src/schemas/declaredNames.ts"
+import { declaredNamesOf } from "../../../src/schemas/validation/declaredNames.ts"
 
 let world: VirtualStore
 let db: Database

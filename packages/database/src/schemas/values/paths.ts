@@ -1,0 +1,29 @@
+/** Follows a path of `differencesOf` through a value or a schema. */
+
+import type { Schema } from "../libraries/Part.ts"
+import { isFields } from "../structure/Fields.ts"
+import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
+import { anything, type Outline } from "../structure/Outline.ts"
+import { deepCopyOf } from "./copies.ts"
+import { hasParts, outlinesIn, partAt } from "./leaves.ts"
+
+type Path = ReadonlyArray<unknown>
+
+export const valueAt = (value: unknown, path: Path): unknown => path.reduce(partAt, value)
+
+/** Returns a deep copy of the value that lacks the fields at these paths. */
+export const without = (value: unknown, paths: ReadonlyArray<Path>): unknown => {
+  const copy = deepCopyOf(value)
+  for (const path of paths) {
+    const holder = valueAt(copy, path.slice(0, -1))
+    if (isFields(holder)) Reflect.deleteProperty(holder, String(path.at(-1)))
+  }
+  return copy
+}
+
+/** Returns what the schema takes as input at this path of the value, or undefined if it declares no such field. */
+export const outlineAt = (schema: Schema, value: unknown, path: Path): Outline | undefined =>
+  path.reduce<Outline | undefined>((outline, step, at) => {
+    const holder = valueAt(value, path.slice(0, at))
+    return outline && (hasParts(holder) ? outlinesIn(outline, holder)(String(step)) : anything)
+  }, inputOutlineOf(schema) ?? anything)
