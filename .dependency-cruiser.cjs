@@ -104,6 +104,22 @@ const folderRules = [
     ["find"],
     ["tables"]
   ]),
+  ...folders("queues", "packages/database/src/queues", [
+    ["definitions"],
+    ["stored"],
+    ["sending"],
+    ["schedules", "administration", "jobs"],
+    ["taking"],
+    ["consuming"]
+  ]),
+  ...folders("schemas", "packages/database/src/schemas", [
+    ["libraries"],
+    ["structure"],
+    ["values"],
+    ["validation"],
+    ["migrations"],
+    ["unknownFields"]
+  ]),
   ...folders("raftstore", "packages/core/src/raftstore", [
     ["contract"],
     ["disk", "codec"],
