@@ -75,9 +75,9 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
   {
     name: "a search stores its index",
     rows: 12,
-    in: "Shapes.readyIndex",
-    from: "this.reportUnused(definition, shape, need)",
-    to: "void this.prepare(definition)"
+    in: "ReadyIndexes.readyIndex",
+    from: "this.shapes.warnings.reportUnused(definition, shape, need)",
+    to: "void this.shapes.prepare(definition)"
   }
 ]
 

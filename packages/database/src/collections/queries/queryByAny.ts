@@ -21,7 +21,8 @@ import { rangeAfterCursor, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { checkIterable, isKeyOf } from "../keys/rowKeys.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
-import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
+import type { Shapes } from "../shapes/shapes.ts"
 import { directFor, expiredKeys } from "./countKeys.ts"
 import { MergedEntries, type ReadMore, requestsMax } from "./MergedEntries.ts"
 import { byRowsOnly, type Finder, type Keyed, type Listed, type Query } from "./Query.ts"
@@ -95,7 +96,7 @@ export const queryByAny = (
         const range = rangeAfterCursor(rowRange, rows, after, reverse)
         return finderInRows(() => scanRows(view, range, undefined, reverse), has)
       }
-      await shapes.checkVersion(definition, index, view)
+      await shapes.indexes.checkVersion(definition, index, view)
       const stored = index.field === whole.name ? searches : searches.map((search) => inIndex(search, index.field))
       return finderInIndex(
         { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches: stored, view },

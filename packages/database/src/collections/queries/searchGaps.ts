@@ -15,7 +15,8 @@ import { fieldsOf } from "../definitions/indexEntries.ts"
 import { LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
 import { valuesFrom } from "../shapes/indexDefaults.ts"
-import type { ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
+import type { Shapes } from "../shapes/shapes.ts"
 import type { FieldDefault } from "../shapes/Target.ts"
 import type { Search } from "./Search.ts"
 
@@ -86,7 +87,7 @@ export const gapRowsFor = async (
     const definition = searches.find((search) => mayMatch(search, own))?.definition
     if (definition === undefined) continue
     if (hasUnlisted) {
-      shapes.reportUnlisted(definition, own)
+      shapes.warnings.reportUnlisted(definition, own)
       return undefined
     }
     const gaps = await reader.scan({ ...tuplesWith(gapsOf(definition.name, storedField)), limit: gapsMax }).toArray()

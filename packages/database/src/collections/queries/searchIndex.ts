@@ -21,7 +21,8 @@ import { hasExpired, scanRows } from "../../store/storedRows.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
-import type { AnyCollection, ReadyIndex, Shapes } from "../shapes/shapes.ts"
+import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
+import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 import type { Listed } from "./Query.ts"
 import type { Search } from "./Search.ts"
 import { type Gaps, gapsFor, noGaps } from "./searchGaps.ts"
@@ -82,7 +83,7 @@ export interface Plan {
 
 /** Looks up the stored index for a search. `index` is undefined if the search must scan all rows. */
 export const storedIndexOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search) => {
-  const index = await shapes.readyIndex(asked.definition, asked.name, reader)
+  const index = await shapes.indexes.readyIndex(asked.definition, asked.name, reader)
   const stored = index === undefined || index.field === asked.name ? asked : inIndex(asked, index.field)
   const hasPaths = pathsOfIndex(stored.name).length > 0
   const { isLiteral, isUsable } = hasPaths ? await meaningOf(shapes, reader, stored) : asPaths
@@ -140,7 +141,7 @@ const firstPage = async (
   wanted: number
 ): Promise<FirstPage | undefined> => {
   const { all, definition, holes, isOneValue, name, range, reverse } = search
-  const index = shapes.likelyIndex(definition, name, reader)
+  const index = shapes.indexes.likelyIndex(definition, name, reader)
   if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
   const isPoint = index.isUnique && isOneValue
   if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined
@@ -161,7 +162,7 @@ const firstPage = async (
     values = [...values, ...(await read(reader, [...keys, ...rowKeys].slice(values.length)))]
   const shapeBytes = values[keys.length - 1]
   if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
-    shapes.onOtherShape(definition)
+    shapes.indexes.onOtherShape(definition)
     return undefined
   }
   const stored = values.slice(keys.length)
@@ -226,7 +227,8 @@ export const searchIndex = async function* (
     // Expired rows do not count as results. Read as many extra entries as were skipped so far, because more expired
     // rows will probably follow.
     const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
-    const checking = ready && range === search.range ? shapes.checkVersion(definition, ready.index, reader) : undefined
+    const checking =
+      ready && range === search.range ? shapes.indexes.checkVersion(definition, ready.index, reader) : undefined
     const readHits = () =>
       ready
         ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
