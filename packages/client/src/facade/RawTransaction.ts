@@ -39,13 +39,14 @@ export class RawTransaction implements KvTransaction {
       this.awaited.during(refusedSurplus("getString", 1, surplus) ?? this.txn.getString(key))
   }
   get getMany(): KvTransaction["getMany"] {
-    return (keys, ...surplus: Surplus) => this.#counted("getMany", surplus, () => this.txn.getMany(keys))
+    return (keys, ...surplus: Surplus) => counted(this.awaited, "getMany", surplus, () => this.txn.getMany(keys))
   }
   get getForUpdate(): KvTransaction["getForUpdate"] {
-    return (key, ...surplus: Surplus) => this.#counted("getForUpdate", surplus, () => this.txn.getForUpdate(key))
+    return (key, ...surplus: Surplus) =>
+      counted(this.awaited, "getForUpdate", surplus, () => this.txn.getForUpdate(key))
   }
   get lock(): KvTransaction["lock"] {
-    return (keys, ...surplus: Surplus) => this.#counted("lock", surplus, () => this.txn.lock(keys))
+    return (keys, ...surplus: Surplus) => counted(this.awaited, "lock", surplus, () => this.txn.lock(keys))
   }
   get scan(): KvTransaction["scan"] {
     return (options, ...surplus: Surplus) => {
@@ -83,9 +84,10 @@ export class RawTransaction implements KvTransaction {
   get limitCommit(): KvTransaction["limitCommit"] {
     return (limit) => this.txn.limitCommit(limit)
   }
+}
 
-  #counted<A>(name: string, surplus: Surplus, call: () => Promise<A>): Promise<A> {
-    checkSurplus(name, 1, surplus)
-    return this.awaited.during(call())
-  }
+/** Not a private method, because that could not be called through a proxy of the transaction. */
+const counted = <A>(awaited: AwaitedCalls, name: string, surplus: Surplus, call: () => Promise<A>): Promise<A> => {
+  checkSurplus(name, 1, surplus)
+  return awaited.during(call())
 }

@@ -40,6 +40,18 @@ test("a copy and a proxy of a transaction have its signal, and the next transact
   expect(await signalOf()).not.toBe(await signalOf())
 })
 
+test("the methods of a raw transaction work through a proxy", async () => {
+  await db.raw.transaction(async (real) => {
+    const tx = new Proxy(real, {})
+    await tx.lock(["a"])
+    expect([await tx.getForUpdate("a"), await tx.getMany(["a"])]).toEqual([undefined, [undefined]])
+  })
+})
+
+test("the function of a transaction receives nothing but tx", async () => {
+  expect(await db.transaction((...args) => args.length)).toBe(1)
+})
+
 test("bytes that a transaction has returned share no memory with the store or with its own writes", async () => {
   const files = collection("files", { key: [Number], value: unchecked() })
   // The long value and the Buffer are decoded by the library.
