@@ -13,7 +13,7 @@ import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { forQueueRows, type TransactionAccess } from "../collections/tables/transactionAccess.ts"
 import { type AddOptions, add, deleteCounter, expiresIn, total } from "../counters/counters.ts"
 import type { KeyPart } from "../format/key.ts"
-import { isQueue, type Queue } from "../queues/definitions/queue.ts"
+import { isQueue, type Queue, queueTransaction } from "../queues/definitions/queue.ts"
 import type { Queues } from "../queues/Queues.ts"
 import type { QueueWriter } from "../queues/sending/send.ts"
 import type { DatabaseTransaction } from "./Database.ts"
@@ -88,7 +88,10 @@ class TransactionCalls {
 
   #newTable<K extends Key, I, O, F extends IndexFields>(definition: Collection<K, I, O, F> | Queue<I, O>): object {
     const access = this.#access
-    if (isQueue(definition)) return wrapMethods(this.#host.queues.writer(definition, this.tx, access), this.#scope)
+    if (isQueue(definition)) {
+      const tx = queueTransaction(this.tx, this.#txn)
+      return wrapMethods(this.#host.queues.writer(definition, tx, access), this.#scope)
+    }
     if (!isQueueRows(definition)) return publicTable(new TableCalls(access, definition), this.#scope)
     // The calls on a queue's rows are steps of a queue call, so the program does not have to await them.
     return publicTable(new TableCalls(forQueueRows(this.#txn, access), definition), { isInRun: true })

@@ -10,7 +10,7 @@ import type { KeyPart } from "../format/key.ts"
 import { describeKey } from "../format/shown.ts"
 import { makeLive } from "../live/makeLive.ts"
 import { type Lease, type LockOptions, withLock } from "../locks/lock.ts"
-import type { Transact } from "../queues/definitions/queue.ts"
+import { queueTransaction, type Transact } from "../queues/definitions/queue.ts"
 import { Queues } from "../queues/Queues.ts"
 import { callingJobSignal, inCallingJob } from "../queues/sending/jobContext.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
@@ -22,7 +22,7 @@ import { directAccess, directTables } from "./directTables.ts"
 import type { Purpose } from "./InternalStore.ts"
 import { rareChanges } from "./loadChanges.ts"
 import { rawCalls } from "./rawCalls.ts"
-import { runTransaction } from "./runTransaction.ts"
+import { runForProgram, runTransaction } from "./runTransaction.ts"
 import { makeServices, type Services } from "./services.ts"
 import { makeSnapshot } from "./snapshots.ts"
 import type { TransactionHost } from "./TransactionCalls.ts"
@@ -63,7 +63,7 @@ const withQueues = (services: Services, processName: string | undefined): Transa
   const transactionFor =
     (purpose: Purpose): Transact =>
     (body, options) =>
-      runTransaction(host, purpose, body, options)
+      runTransaction(host, purpose, (tx, txn) => body(queueTransaction(tx, txn)), options)
   const queues: Queues = new Queues(
     {
       store,
@@ -95,8 +95,7 @@ const programTransaction = <A>(
   const signal = options?.signal === undefined ? callingJobSignal() : undefined
   const all = signal === undefined ? options : { ...options, signal }
   const inJob = inCallingJob(body)
-  const run = (meter?: CallMeter) =>
-    host.writes.track("transactions", () => runTransaction(host, "program", inJob, all, meter))
+  const run = (meter?: CallMeter) => host.writes.track("transactions", () => runForProgram(host, inJob, all, meter))
   return host.slowCalls?.timeTransaction(run) ?? run()
 }
 

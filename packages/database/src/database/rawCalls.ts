@@ -7,7 +7,7 @@ import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import type { Database } from "./Database.ts"
 import type { DatabaseOptions } from "./DatabaseOptions.ts"
 import { addInternals } from "./internals.ts"
-import { runTransaction } from "./runTransaction.ts"
+import { runForProgram } from "./runTransaction.ts"
 import type { TransactionHost } from "./TransactionCalls.ts"
 
 /** `queued` is the store `raw` behind the database's write queue. */
@@ -27,7 +27,7 @@ export const rawCalls = (
       permit.begin()
       // Bring a standby up to date first, because the write may read outside its transactions to list the rows that it
       // deletes.
-      const start = () => write((body, options) => runTransaction(host, "program", body, options))
+      const start = () => write((body, options) => runForProgram(host, body, options))
       return store.makeCurrent("plain")?.then(start) ?? start()
     })
   const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }

@@ -12,18 +12,26 @@ import type { Purpose } from "./InternalStore.ts"
 import { makeTransaction, type TransactionHost } from "./TransactionCalls.ts"
 import { TransactionPlans } from "./TransactionPlans.ts"
 
-export const runTransaction = async <A>(
+/** Runs a function of the program, which must not receive the store's transaction. */
+export const runForProgram = <A>(
   host: TransactionHost,
-  purpose: Purpose,
   body: (tx: DatabaseTransaction) => A | Promise<A>,
   options?: TransactionOptions,
   meter?: CallMeter
 ): Promise<A> => {
+  if (typeof body === "function") return runTransaction(host, "program", (tx) => body(tx), options, meter)
+  const message = `transaction needs a function, got ${typeof body}`
+  return Promise.reject(new KvError({ reason: "invalid-argument", message }))
+}
+
+export const runTransaction = async <A>(
+  host: TransactionHost,
+  purpose: Purpose,
+  body: (tx: DatabaseTransaction, txn: StoreTransaction) => A | Promise<A>,
+  options?: TransactionOptions,
+  meter?: CallMeter
+): Promise<A> => {
   const { clock, queries, shapes, store, unfilled, writes } = host
-  if (typeof body !== "function") {
-    const message = `transaction needs a function, got ${typeof body}`
-    throw new KvError({ reason: "invalid-argument", message })
-  }
   queries.checkOutside("a transaction")
   let runs = 0
   let last: StoreTransaction | undefined
@@ -35,7 +43,7 @@ export const runTransaction = async <A>(
     if (meter !== undefined) meter.attempts = runs
     const awaited = purpose === "program" ? new AwaitedCalls(txn) : undefined
     const access = transactionAccess(shapes, txn, store.intendWriteIn(txn), meter, plans, awaited)
-    const result = await body(makeTransaction(host, txn, access))
+    const result = await body(makeTransaction(host, txn, access), txn)
     const checking = awaited?.check()
     if (checking !== undefined) await checking
     // The steps of a queue call can outlast the call's failure, and this package need not await its own writes.

@@ -8,7 +8,7 @@ import { errorIn } from "../../errors/errors.ts"
 import { rowsOf } from "../../format/layout.ts"
 import { shown } from "../../format/shown.ts"
 import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
-import { type CopySource, copySource } from "../rows/ReadAccess.ts"
+import { type CopySource, sourceOf } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import type { Destination, Options, Write } from "./copyRows.ts"
 
@@ -35,7 +35,7 @@ export const copyFrom = async (to: Destination, table: unknown, options: Options
 }
 
 const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, options: Options): CopySource => {
-  const source = (table as { readonly [copySource]?: () => CopySource } | undefined)?.[copySource]?.()
+  const source = typeof table === "object" && table !== null ? sourceOf(table) : undefined
   if (source === undefined) throw errorIn(name, "copyFrom needs the table to copy from, such as before.in(orders)")
   checkOptions(name, options, ["from", "overwrite", "prefix", "to"])
   const { overwrite = false } = options

@@ -25,6 +25,8 @@ export interface ReadAccess {
    */
   readonly view?: () => View | Promise<View>
   readonly calls?: CallOrder
+  /** The order of the program's calls. Set only for the rows of a queue, whose `calls` are a separate order. */
+  readonly programCalls?: CallOrder
   /** What `find` knows about the previous run. Set only in a transaction or a live query. */
   readonly plans?: RerunPlans | undefined
   /** The factor by which the batches of `load` are smaller than usual. The default is 1. */
@@ -40,6 +42,10 @@ export interface CopySource {
   readonly access: ReadAccess
   readonly definition: AnyCollection
 }
+
+/** Returns undefined if `table`, which the program has given, is not a table of this copy of the package. */
+export const sourceOf = (table: object & { readonly [copySource]?: () => CopySource }): CopySource | undefined =>
+  table[copySource]?.()
 
 export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
   const meter = access.meter ?? startingMeter()

@@ -28,7 +28,7 @@ import {
 import { shown } from "../../format/shown.ts"
 import { encodeValue } from "../../format/values.ts"
 import { pageBytesMax } from "../../store/PageSize.ts"
-import { checkName, innerTransaction, type Messages } from "../definitions/queue.ts"
+import { checkName, type Messages } from "../definitions/queue.ts"
 import type { QueueHost } from "../stored/QueueHost.ts"
 import { QueueRows, type Stored, without } from "../stored/QueueRows.ts"
 import { isMessage, keyOf, positionOf, valueIn } from "../stored/storedForm.ts"
@@ -151,7 +151,7 @@ class GroupDeletion {
   private async remove(batch: ReadonlyArray<Found>): Promise<void> {
     const { host, messages } = this
     this.count += await host.write(async (tx) => {
-      const [rows, txn] = [new QueueRows(tx, messages), innerTransaction(tx, { messages })]
+      const [rows, txn] = [new QueueRows(tx, messages), tx.inner]
       const positions = batch.map(({ position }) => position)
       const values = await txn.getMany(positions)
       let count = await this.removeRows(rows, txn, positions, values)

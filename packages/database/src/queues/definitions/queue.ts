@@ -14,9 +14,8 @@ import type { CallOrder } from "../../calls/CallOrder.ts"
 import type { Table } from "../../collections/contract/Table.ts"
 import { type Collection, collection, unchecked } from "../../collections/definitions/Collection.ts"
 import { queueRows } from "../../collections/definitions/queueRows.ts"
-import { type CopySource, copySource } from "../../collections/rows/ReadAccess.ts"
+import { sourceOf } from "../../collections/rows/ReadAccess.ts"
 import type { Shapes } from "../../collections/shapes/shapes.ts"
-import type { TransactionAccess } from "../../collections/tables/transactionAccess.ts"
 import { CollectionError, errorIn, KvError, tooLong } from "../../errors/errors.ts"
 import { noLimits, valueLimits } from "../../format/Copier.ts"
 import type { Message, QueueKey } from "../../format/messages.ts"
@@ -115,11 +114,23 @@ export const isQueue = (definition: unknown): definition is Queue<unknown, unkno
   throw new KvError({ reason: "invalid-argument", message })
 }
 
-/** The part of a transaction that queues need. */
-export interface QueueTransaction {
+/** The part of a transaction that gives access to the rows of queues. */
+export interface QueueTables {
   in(messages: Messages): Table<QueueKey, Message, Message, never>
   timestamp(): Promise<bigint>
 }
+
+export interface QueueTransaction extends QueueTables {
+  /** The store's transaction, in which the tables read and write. */
+  readonly inner: StoreTransaction
+}
+
+/** Takes the methods of `tx` as they are, because they need no `this`. */
+export const queueTransaction = (tx: QueueTables, inner: StoreTransaction): QueueTransaction => ({
+  in: tx.in,
+  timestamp: tx.timestamp,
+  inner
+})
 
 export type Transact = <A>(
   body: (tx: QueueTransaction) => Promise<A>,
@@ -130,24 +141,11 @@ export type Transact = <A>(
 export const messageLimits = { ...valueLimits, bytesMax: valueLimits.bytesMax - 4_096 }
 const nameBytesMax = 512
 
-/** The transaction behind `tx`, which collects the events that are sent after the commit. */
-export const innerTransaction = (
-  tx: QueueTransaction,
-  { messages }: { readonly messages: Messages }
-): StoreTransaction => {
-  const { access }: CopySource = Reflect.get(tx.in(messages), copySource)()
-  // The cast is safe, because the reader of a transaction's table is the transaction.
-  return access.reader() as StoreTransaction
-}
-
 /**
  * Returns the call order of the transaction to which a table belongs. Returns undefined if the program has wrapped the
  * table.
  */
-export const callsOf = (table: object): CallOrder | undefined => {
-  const source: { readonly access: TransactionAccess } | undefined = Reflect.get(table, copySource)?.()
-  return source?.access.programCalls
-}
+export const callsOf = (table: object): CallOrder | undefined => sourceOf(table)?.access.programCalls
 
 /** Validates a value of the program, and returns the form that a message or a schedule stores. */
 export const storedValue = async (
@@ -178,9 +176,8 @@ export const inAgreedForm = async <Form extends MessageForm>(
   queue: Queue<unknown, unknown>,
   message: Form
 ) => {
-  const messages = messagesOf(queue)
-  const { limit, stored } = await shapes.forWrite(messages)
-  innerTransaction(tx, { messages }).limitCommit(limit)
+  const { limit, stored } = await shapes.forWrite(messagesOf(queue))
+  tx.inner.limitCommit(limit)
   const { version = 0, ...rest } = message
   const agreed = Math.max(stored.messageVersion ?? 0, oldestVersionOf(queue.migrations))
   if (version <= agreed) return message

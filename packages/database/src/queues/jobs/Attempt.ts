@@ -17,7 +17,7 @@ import type { OnEvent } from "../../events/events.ts"
 import { attemptsOf, type Message, messageId, serialOf } from "../../format/messages.ts"
 import type { Duration } from "../../time/duration.ts"
 import { errorText, withDetails } from "../definitions/failureDetails.ts"
-import { type Queue, type QueueTransaction, readMessage } from "../definitions/queue.ts"
+import { type Queue, type QueueTables, readMessage } from "../definitions/queue.ts"
 import type { RetryDelay } from "../definitions/retries.ts"
 import { handling } from "../definitions/sentValue.ts"
 import { isUnrecoverable, UnrecoverableError } from "../definitions/UnrecoverableError.ts"
@@ -112,7 +112,7 @@ const returnedAfterLease = "the handler has returned after its lease had ended, 
 const notPostponed = "the handler has returned, but its postpone has not committed"
 
 /** The cast is safe, because a program's transaction also gives access to the rows of a queue. */
-const withRows = (tx: JobTransaction): Pick<QueueTransaction, "in"> => tx as JobTransaction & QueueTransaction
+const withRows = (tx: JobTransaction): Pick<QueueTables, "in"> => tx as JobTransaction & QueueTables
 
 /**
  * Returns whether `tx` is undefined or a transaction. A `Database` is refused: it has `in` too, but runs each call in a

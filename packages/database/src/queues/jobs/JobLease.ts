@@ -29,7 +29,7 @@ import {
 } from "../../format/messages.ts"
 import { later } from "../../format/timestamps.ts"
 import type { Clock } from "../../time/Clock.ts"
-import { callsOf, innerTransaction, type Messages, type QueueTransaction, type Transact } from "../definitions/queue.ts"
+import { callsOf, type Messages, type QueueTables, type QueueTransaction, type Transact } from "../definitions/queue.ts"
 import { alone, inLine } from "../sending/callOrder.ts"
 import { delayFollower } from "../sending/followers.ts"
 import { clockOffsetOf } from "../stored/clockOffsetOf.ts"
@@ -204,7 +204,7 @@ export class JobLease {
    * Deletes the message in a transaction of the program. Only one transaction can delete the message, so the other
    * writes of that transaction happen only once.
    */
-  async done(tx: Pick<QueueTransaction, "in">): Promise<void> {
+  async done(tx: Pick<QueueTables, "in">): Promise<void> {
     this.isDone = true
     const { messages } = this.holder
     if (await this.changeIn(tx, async (rows) => (await this.finishOwn(rows)) || this.finishAnywhere(rows))) return
@@ -215,7 +215,7 @@ export class JobLease {
    * Returns the message to the queue without counting an attempt. Uses the program's transaction if `tx` is given, and
    * otherwise a separate transaction.
    */
-  async postpone({ atMs, delayMs }: Due, tx: Pick<QueueTransaction, "in"> | undefined): Promise<void> {
+  async postpone({ atMs, delayMs }: Due, tx: Pick<QueueTables, "in"> | undefined): Promise<void> {
     this.isDone = true
     this.isPostponed = true
     const { messages } = this.holder
@@ -241,7 +241,7 @@ export class JobLease {
 
   /** Runs `change` in a transaction of the program, in order with the other queue calls of that transaction. */
   private changeIn<A>(
-    tx: Pick<QueueTransaction, "in"> & Partial<QueueTransaction>,
+    tx: Pick<QueueTables, "in"> & Partial<QueueTables>,
     change: (rows: QueueRows) => Promise<A>
   ): Promise<A> {
     const { clock, leaseMs, messages } = this.holder
@@ -327,7 +327,7 @@ export class JobLease {
         return { hasMessage, hasSlot, isLost: await this.hasLostMessage(rows), isPaused: false, key: this.key }
       }
       const isPaused = isBeforeStart === true && (await rows.messages.get(...queueKeys.paused())) !== undefined
-      if (isBeforeStart && !isPaused) new DueRows(innerTransaction(tx, this.holder), messages).relyOnNoPause()
+      if (isBeforeStart && !isPaused) new DueRows(tx.inner, messages).relyOnNoPause()
       const next = queueKeys.waiting(endMs, this.serial)
       // Keep the key that has the message among the newest, however many attempts fail to commit.
       this.keys = [...new Set([next, own, ...this.keys])].slice(0, keysMax)

@@ -14,7 +14,6 @@ import { type LaneOptions, laneFields } from "../definitions/laneOptions.ts"
 import {
   checkName,
   inAgreedForm,
-  innerTransaction,
   isDowngradable,
   messagesOf,
   type Queue,
@@ -159,7 +158,7 @@ const storeMessage = async <Input, Output>(
   if (id !== undefined && admission.type === "drop") {
     // The job must start after this transaction's other writes, so the message must still wait at the commit.
     const [waiting] = admission.waiting ?? []
-    if (waiting && calls) innerTransaction(tx, { messages }).relyOnPresence(positionOf(messages, waiting))
+    if (waiting && calls) tx.inner.relyOnPresence(positionOf(messages, waiting))
     return id
   }
   if (id !== undefined && admission.type === "follow") {

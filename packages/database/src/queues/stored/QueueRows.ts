@@ -26,7 +26,7 @@ import {
   serialOf
 } from "../../format/messages.ts"
 import { later, msOf } from "../../format/timestamps.ts"
-import type { Messages, QueueTransaction } from "../definitions/queue.ts"
+import type { Messages, QueueTables } from "../definitions/queue.ts"
 import { GroupRows, type KeyLists } from "./GroupRows.ts"
 import { rememberGroup } from "./groupNames.ts"
 import { StaleLocator } from "./StaleLocator.ts"
@@ -158,7 +158,7 @@ export class QueueRows {
   private readonly definition: Messages
   private joined = 0
 
-  constructor(tx: QueueTransaction, messages: Messages, onRewind?: (key: QueueKey) => void) {
+  constructor(tx: QueueTables, messages: Messages, onRewind?: (key: QueueKey) => void) {
     this.onRewind = onRewind
     this.definition = messages
     this.messages = tx.in(messages)

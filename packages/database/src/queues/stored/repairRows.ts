@@ -16,7 +16,7 @@ import type { Shapes } from "../../collections/shapes/shapes.ts"
 import { queueMsOf } from "../../format/lanes.ts"
 import { type Locator, type Message, type QueueKey, queueKeys, serialOf } from "../../format/messages.ts"
 import { PageSize } from "../../store/PageSize.ts"
-import { innerTransaction, type Messages, type Transact } from "../definitions/queue.ts"
+import type { Messages, Transact } from "../definitions/queue.ts"
 import { claimOf, isLinked, isSame, QueueRows } from "./QueueRows.ts"
 import { isMessage, keyOf, positionOf, valueIn } from "./storedForm.ts"
 
@@ -134,7 +134,7 @@ const runStep = async ({ background, store, write }: RepairHost, messages: Messa
       reader.getMany(keys.map((key) => positionOf(messages, key)))
   const correct = (keys: ReadonlyArray<QueueKey>): Promise<void> =>
     write(async (tx) => {
-      const [rows, read] = [new QueueRows(tx, messages), readerOf(innerTransaction(tx, { messages }))]
+      const [rows, read] = [new QueueRows(tx, messages), readerOf(tx.inner)]
       const values = await read(keys)
       const left = keys.flatMap((key, i): Array<Row> => (values[i] ? [[key, values[i]]] : []))
       for (const row of await faultsIn(step, left, read)) await step.correct(rows, row)
