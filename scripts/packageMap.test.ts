@@ -11,7 +11,7 @@ interface Rule {
 
 const library = "packages/database"
 const read = (path: string): string => readFileSync(join(root, library, path), "utf8")
-const [ofLibrary = "", ofCollections = "", put = "", search = ""] = read("README.md").split(/^## /m)
+const [ofLibrary = "", ofCollections = "", search = ""] = read("README.md").split(/^## /m)
 const rules: ReadonlyArray<Rule> = require("../.dependency-cruiser.cjs").forbidden
 
 test.each([
@@ -32,11 +32,8 @@ test.each([
   }
 })
 
-test.each([
-  ["put", put],
-  ["search", search]
-])("each step of a %s is in the linked file, and the file of the outer step calls it", (_, walk) => {
-  const steps = [...walk.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
+test("each step of a search is in the linked file, and the file of the outer step calls it", () => {
+  const steps = [...search.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
   expect(steps.length).toBeGreaterThan(5)
   const callers = [read("src/database/makeDatabase.ts")]
   for (const [, indent = "", name, path = ""] of steps) {
