@@ -5,7 +5,7 @@
 import { expect, setDefaultTimeout, test } from "bun:test"
 import { Stream } from "effect"
 import { seedRange } from "../../scripts/testSeed.ts"
-import { makeWorld } from "./commitSweep/World.ts"
+import { makeWorld, type World } from "./commitSweep/World.ts"
 
 setDefaultTimeout(60_000)
 
@@ -83,5 +83,48 @@ test.each([30, 250])("readers of a key that stays locked for %d ms continue when
     return [new TextDecoder().decode(value), world.clock.nowMs()]
   }
   expect(await Promise.all([read(), read(), read()])).toEqual(upTo(3).map(() => ["new", commitMs]))
+  await written
+})
+
+/** Commits "a" in two phases, and holds its commit back for a second. Resolves when the key is locked. */
+const lockForASecond = async (world: World, isolation: "serializable" | "snapshot") => {
+  const isLocked = Promise.withResolvers<void>()
+  const writer = await world.connect(async (request, network) => {
+    if (request.case === "prewrite") Object.assign(request.value, { tryOnePc: false, useAsyncCommit: false })
+    if (request.case === "commit") {
+      isLocked.resolve()
+      await world.clock.pause(1_000)
+    }
+    return network(request)
+  })
+  const body = async (txn) => {
+    await txn.getAsync("z")
+    txn.put("a", "new")
+  }
+  const written = writer.transactionAsync(body, { isolation })
+  await isLocked.promise
+  return { written }
+}
+
+test("a reader does not wait for a lock that another reader has just pushed", async () => {
+  await using world = await makeWorld("ReefKV", {})
+  const { written } = await lockForASecond(world, "snapshot")
+  const [timestamp, startMs] = [await world.timestamp(), world.clock.nowMs()]
+  const reads = upTo(2).map(() => world.rival.snapshot({ timestamp }).getAsync("a"))
+  expect(await Promise.all(reads)).toEqual([undefined, undefined])
+  expect(world.clock.nowMs()).toBe(startMs)
+  await written
+})
+
+test.each([30, 170, 450])("a reader with a timeout of %d ms ends in time, and names the lock", async (timeoutMs) => {
+  await using world = await makeWorld("ReefKV", {})
+  const { written } = await lockForASecond(world, "serializable")
+  const startMs = world.clock.nowMs()
+  const error = await world.rival
+    .snapshot({ timeoutMs })
+    .getAsync("a")
+    .catch((error) => error)
+  expect(error.message).toContain("a was locked by transaction")
+  expect(world.clock.nowMs() - startMs).toBeLessThanOrEqual(timeoutMs)
   await written
 })

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { fenceSource, kvrpcpb, restoreFenceMs } from "@reefkv/wire"
 import { Effect } from "effect"
+import { ClientCalls } from "../src/ClientCalls.ts"
 import { rawBatchPut } from "../src/raw/batchPut.ts"
-import { RestoreFences } from "../src/runner/fencingRestores.ts"
 
 /** `send` returns what became of a batch. The scheduler reads the fence at once, and its answer takes `answerMs`. */
 const start = () => {
@@ -13,19 +13,13 @@ const start = () => {
       world.nowMs += world.answerMs
       return world.isDown ? Effect.fail("down") : Effect.succeed(name === "restorer" ? world.fence : undefined)
     })
-  const fences = new RestoreFences(
-    { clocks: { monotonicMs: () => world.nowMs }, scheduler: { backupRecord } },
-    Effect.runFork
-  )
-  const run = (command, request, done) => {
-    const start = () => done({ error: "" })
-    if (fences.mustConfirm(request)) fences.confirm({ command, request }, done, start)
-    else start()
-  }
+  const parts = { clocks: { monotonicMs: () => world.nowMs }, scheduler: { backupRecord } }
+  const runner = { run: (_command, _request, _deadlineMs, done) => done({ error: "" }) }
+  const { run } = new ClientCalls(parts, runner, undefined, Effect.runFork)
   const send = (fence?: string) =>
     new Promise((resolve) => {
       const context = kvrpcpb.Context.create(fence ? { requestSource: fenceSource("restorer", fence) } : {})
-      run(rawBatchPut, kvrpcpb.RawBatchPutRequest.create({ context }), ({ error, regionError }) =>
+      run(rawBatchPut, kvrpcpb.RawBatchPutRequest.create({ context }), 0, ({ error, regionError }) =>
         resolve(regionError?.serverIsBusy ? "busy" : error || "written")
       )
     })
