@@ -1,6 +1,6 @@
 /** The store through which commands read and write rows. */
 import type { Store } from "@reefkv/client"
-import { makeKv, ownTransaction } from "@reefkv/client"
+import { isOwnTransaction, makeKv } from "@reefkv/client"
 
 /**
  * Its transactions use snapshot isolation. They write or lock each key on which they depend, and must not compete with
@@ -11,6 +11,6 @@ export const toolStore = (clients: Parameters<typeof makeKv>[0]): Store => {
   return {
     ...store,
     transaction: (body, options) =>
-      store.transaction(body, options === ownTransaction ? options : { ...options, isolation: "snapshot" })
+      store.transaction(body, isOwnTransaction(options) ? options : { ...options, isolation: "snapshot" })
   }
 }

@@ -5,8 +5,8 @@ import type { Clients } from "../clients/makeClients.ts"
 import type { TxnClientService } from "../clients/TxnClient.ts"
 import { toText } from "../contract/Bytes.ts"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
+import { isOwnTransaction } from "../contract/ownTransaction.ts"
 import type { RawClientService } from "../raw/RawClient.ts"
-import { ownTransaction } from "../txn/attempt/runBody.ts"
 import { KeepProcess } from "../txn/requests/secondPhases.ts"
 import type { ByteStore } from "./ByteStore.ts"
 import { checkOptions, wrongOptions } from "./checkOptions.ts"
@@ -67,7 +67,7 @@ export const makeKv = (clients: Clients, close: () => Promise<void>): Store & St
     client,
     txnClient,
     transaction: (body, options) => {
-      const isOwn = options === ownTransaction
+      const isOwn = isOwnTransaction(options)
       const refusal = refused("transaction", isOwn ? undefined : options, names.transaction)
       if (refusal !== undefined) return refusal
       if (typeof body !== "function") {

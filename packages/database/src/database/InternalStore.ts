@@ -43,16 +43,14 @@ export const internalStore = (standby: Standby): InternalStore => {
   }
 }
 
-const asGiven = (options: TransactionOptions): TransactionOptions => options
+/** Passes the options on, so that a transaction without `isolation` has the default that the program has chosen. */
+const asGiven = (options: TransactionOptions | undefined): TransactionOptions | undefined => options
 
-const withSnapshotIsolation = (options: TransactionOptions): TransactionOptions => ({
-  ...options,
-  isolation: "snapshot"
-})
+/** The default is `ownTransaction`, which is the fastest kind, and has snapshot isolation too. */
+const withSnapshotIsolation: typeof asGiven = (options) =>
+  options === undefined ? ownTransaction : { ...options, isolation: "snapshot" }
 
-/** A transaction without options gets `ownTransaction`, which is the fastest kind, and has snapshot isolation. */
 const withOptions = (store: Store, optionsFor: typeof asGiven): Store => ({
   ...store,
-  transaction: (body, options) =>
-    store.transaction(body, options === undefined ? ownTransaction : optionsFor(options)).catch(throwNamed)
+  transaction: (body, options) => store.transaction(body, optionsFor(options)).catch(throwNamed)
 })

@@ -27,8 +27,7 @@ export const directAccess = (services: Services, batchShare = 1): WriteAccess =>
     shapes,
     reader,
     makeCurrent: () => store.makeCurrent("write"),
-    write: (body, isIsolated) =>
-      isIsolated ? store.for("listWrite").transaction(body, {}) : store.for("write").transaction(body),
+    write: (body, isIsolated) => store.for(isIsolated ? "listWrite" : "write").transaction(body),
     writes,
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write method of db")

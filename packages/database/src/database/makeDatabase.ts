@@ -86,11 +86,10 @@ const withQueues = (services: Services, processName: string | undefined): Transa
   return host
 }
 
-/** `options` defaults to an empty object, because a transaction without options counts as one of this package. */
 const programTransaction = <A>(
   host: TransactionHost,
   body: (tx: DatabaseTransaction) => A | Promise<A>,
-  options: TransactionOptions = {}
+  options: TransactionOptions | undefined
 ): Promise<A> => {
   const signal = options?.signal === undefined ? callingJobSignal() : undefined
   const all = signal === undefined ? options : { ...options, signal }

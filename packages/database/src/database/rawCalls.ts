@@ -1,6 +1,6 @@
 /** The object `db.raw`. It also carries the internals that `reefkv/sql`, `reefkv/testing` and the adapters need. */
 import type { ByteStore, Store } from "@reefkv/client"
-import { defaultTimeoutMs } from "@reefkv/client"
+import { defaultTimeoutMs, ownTransaction } from "@reefkv/client"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
@@ -27,7 +27,7 @@ export const rawCalls = (
       permit.begin()
       // Bring a standby up to date first, because the write may read outside its transactions to list the rows that it
       // deletes.
-      const start = () => write((body, options) => runForProgram(host, body, options))
+      const start = () => write((body, options = ownTransaction) => runForProgram(host, body, options))
       return store.makeCurrent("plain")?.then(start) ?? start()
     })
   const calls = { ...wrapMethods({ ...queued, snapshot }, scopeOf("")), [compoundWrite]: { run } }

@@ -5,16 +5,8 @@
 import { Context, Effect, Exit, Fiber } from "effect"
 import { checkNotLazy } from "../../contract/checkNotLazy.ts"
 import type { KvError } from "../../contract/KvError.ts"
-import type { TransactionOptions } from "../../contract/options.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { Transaction } from "./Transaction.ts"
-
-/**
- * The options for a transaction that the library starts itself, such as for a single `put`. The isolation is always
- * "snapshot", and all other options have their defaults. The first run of the function gets no async context, because
- * that would slow down these frequent calls.
- */
-export const ownTransaction: TransactionOptions = Object.freeze({})
 
 // ---- functions that return a promise
 

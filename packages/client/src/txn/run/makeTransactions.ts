@@ -2,15 +2,9 @@
 import { Cause, Effect, Exit } from "effect"
 import { countOf, isolationOf, signalOf, timeoutOf } from "../../contract/arguments.ts"
 import type { TransactionOptions } from "../../contract/options.ts"
+import { isOwnTransaction } from "../../contract/ownTransaction.ts"
 import { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import {
-  CallingTransaction,
-  callingTransaction,
-  ownTransaction,
-  runAsyncBody,
-  runEffectBody,
-  unwrapped
-} from "../attempt/runBody.ts"
+import { CallingTransaction, callingTransaction, runAsyncBody, runEffectBody, unwrapped } from "../attempt/runBody.ts"
 import type { Transactions } from "../attempt/Transaction.ts"
 import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Call } from "../call/Call.ts"
@@ -36,10 +30,9 @@ export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Trans
     nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
     contention: new Contention(),
     attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1),
-    isolation:
-      options === ownTransaction
-        ? "snapshot"
-        : (isolationOf(options?.isolation) ?? settings.isolation ?? "serializable"),
+    isolation: isOwnTransaction(options)
+      ? "snapshot"
+      : (isolationOf(options?.isolation) ?? settings.isolation ?? "serializable"),
     signal: signalOf("transaction", options?.signal)
   })
 
@@ -49,7 +42,7 @@ export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Trans
     const call = callOf(options, callingTransaction())
     const { nesting } = call
     const txn = new OpenTransaction(parts, clearLocks, call)
-    const exit = await runAsyncBody(txn, body, options !== ownTransaction)
+    const exit = await runAsyncBody(txn, body, !isOwnTransaction(options))
     let fastPath: FirstRound | NotSent = notSent
     if (Exit.isSuccess(exit) && txn.conflict === undefined && nesting.checkCommit(txn.writes) === undefined) {
       const result = await new Promise<FastPathResult>((resolve) => tryFastPath(txn, resolve))
