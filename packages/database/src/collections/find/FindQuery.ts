@@ -13,7 +13,7 @@ import type { Keyed, RowFinder, RowQuery } from "../queries/Query.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
 import type { Position } from "../reports/FirstRows.ts"
 import type { Term } from "../reports/terms.ts"
-import type { ReadAccess } from "../rows/ReadAccess.ts"
+import { isInTransaction, type ReadAccess } from "../rows/ReadAccess.ts"
 import type { Conditions } from "./conditions.ts"
 import { adviceFor, explainPlan } from "./explain.ts"
 import { emptyFinder, PlannedFinder } from "./PlannedFinder.ts"
@@ -114,8 +114,8 @@ export class FindQuery implements RowQuery {
 
   private inputOf(view: CountReader, sources: ReadonlyArray<Source>, hasTotal: boolean): PlanInput {
     // A list's `update` reads in a transaction of its own, of which `access` knows nothing.
-    const isInTransaction = this.access.calls !== undefined || view.isolation !== undefined
-    const mayCount = !isInTransaction && view.live === undefined && keyReadsOf(view) !== undefined
+    const isTransaction = isInTransaction(this.access) || view.isolation !== undefined
+    const mayCount = !isTransaction && view.live === undefined && keyReadsOf(view) !== undefined
     return { sources, hasTotal, hasWhere: this.selection.where !== undefined, mayCount }
   }
 }

@@ -35,6 +35,9 @@ export interface ReadAccess {
   readonly meter?: CallMeter | undefined
 }
 
+/** True for the tables of `tx.in`. The tables of `db.in` start a transaction of their own for each write. */
+export const isInTransaction = (access: ReadAccess): boolean => access.calls !== undefined
+
 /** The property by which a table gives its stored rows to `copyFrom`. */
 export const copySource: unique symbol = Symbol("copySource")
 

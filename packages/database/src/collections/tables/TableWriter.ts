@@ -17,6 +17,7 @@ import { encoded, inTime } from "../../schemas/validation/validated.ts"
 import { checkKeyFields } from "../definitions/keyFields.ts"
 import type { InSteps } from "../lists/changeList.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
+import { isInTransaction } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import { putRow } from "../writes/putRows.ts"
 import type { Body, RowWriter } from "../writes/RowWriter.ts"
@@ -28,14 +29,13 @@ export class TableWriter implements RowWriter {
   readonly access: WriteAccess
   readonly definition: AnyCollection
   readonly rows: Uint8Array
-  /** True if each write has its own transaction, and false in a transaction of the program. */
   readonly isOwn: boolean
 
   constructor(access: WriteAccess, definition: AnyCollection) {
     this.access = access
     this.definition = definition
     this.rows = sharedRowsOf(definition.name)
-    this.isOwn = access.calls === undefined
+    this.isOwn = !isInTransaction(access)
   }
 
   readonly write = <A>(claim: Claim, body: Body<A>): Promise<A> => {

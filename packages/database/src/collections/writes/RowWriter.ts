@@ -19,6 +19,8 @@ export interface RowWriter {
   readonly definition: AnyCollection
   /** The byte prefix of the collection's row keys. */
   readonly rows: Uint8Array
+  /** True if each write has its own transaction, and false in a transaction of the program. */
+  readonly isOwn: boolean
   /** Encodes an output of the schema. Throws CollectionError. */
   readonly encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
   /**

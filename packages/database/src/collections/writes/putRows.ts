@@ -134,7 +134,7 @@ const bodyForMany =
         : PackedRows.from(await finalRows(writer, txn, shape, writes.slice(), mode))
     if (mode === "insert") return insertRows(writer, txn, shape, written, ttlMs)
     const rest = written === writes ? mode : "replace"
-    const isOwn = writer.access.calls === undefined
+    const { isOwn } = writer
     await writeMany(txn, target, written, { isOwn, readsRows: readsRows(rest, target) }, (store, row) =>
       putRow(writer, store, shape, rest, row, ttlMs)
     )
