@@ -5,13 +5,28 @@
 
 import type { PlanChoice } from "../../calls/RerunPlans.ts"
 import { isFoldedAt } from "../../format/indexPaths.ts"
+import { keyReadsOf } from "../../store/read.ts"
 import type { Term } from "../reports/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
-import { afterReading, type Plan, type PlanInput, type Planning } from "./plan.ts"
+import { afterReading, type Plan, type PlanInput, type Planning, secondInputOf } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Trial } from "./Trial.ts"
+
+/** Returns the replanner for the first plan, or undefined if that plan needs no trial. */
+export const replannerOf = (
+  reader: SourceReader,
+  input: PlanInput,
+  terms: ReadonlyArray<Term>,
+  first: Plan
+): Replanner | undefined => {
+  if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
+  // Do not switch if the transaction has locked rows that may be newer than their index entries. Another index could
+  // lack such a row.
+  const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)
+  return second && new Replanner(reader, terms, first, second)
+}
 
 export class Replanner {
   /** The input of the second plan. */

@@ -13,14 +13,30 @@ import { keptMax } from "../reports/order.ts"
 import { fewRows, type Plan } from "./plan.ts"
 import type { Source } from "./Source.ts"
 
-/** Interrupts the walk, sort or total of the first plan between two pages. `PlannedFinder` catches it. */
-export class BetterPlanFound extends Error {
+/**
+ * Interrupts the walk, sort or total of the first plan between two pages. How the better plan resumes depends on what
+ * the program has already seen:
+ *
+ * | interrupted                 | the program has seen | rule                   | in               |
+ * | --------------------------- | -------------------- | ---------------------- | ---------------- |
+ * | a page under a trial        | rows in order        | `resumeAfterLastRow`   | PlannedFinder.ts |
+ * | a sort before any estimates | nothing              | `restartPage`          | PlannedFinder.ts |
+ * | the rows of a total         | rows in any order    | `resumeWithoutYielded` | PlannedTotals.ts |
+ * | a count                     | nothing              | `countAgain`           | PlannedTotals.ts |
+ */
+class BetterPlanFound extends Error {
   readonly plan: Plan
 
   constructor(plan: Plan) {
     super("find has a better plan")
     this.plan = plan
   }
+}
+
+/** Returns the plan of a BetterPlanFound, and rethrows any other error. */
+export const betterPlanIn = (error: unknown): Plan => {
+  if (error instanceof BetterPlanFound) return error.plan
+  throw error
 }
 
 /**
