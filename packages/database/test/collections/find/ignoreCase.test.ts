@@ -47,6 +47,14 @@ test("a cursor belongs to the case rule of its sort", async () => {
   expect(() => table.find({}, { sort: ["name"], ignoreCase, cursor })).toThrow("the cursor belongs to another list")
 })
 
+test("the key fields before one whose case is ignored do not identify a row", async () => {
+  const users = db.in(collection("users", { key: [Number, String], keyFields: ["team", "name"], value }))
+  await users.createMany([1, 2, 3].flatMap((team) => ["ADA", "Ada", "Bob"].map((name) => ({ team, name }))))
+  const list = users.find({ name: "ada" }, { anyOf: { team: [1, 3] }, ignoreCase })
+  expect(await list.delete()).toBe(4)
+  expect((await users.list().keys()).join(" ")).toBe("1,Bob 2,ADA 2,Ada 2,Bob 3,Bob")
+})
+
 test("a field that holds no string is refused", async () => {
   const table = await fill({})
   expect(() => table.find({}, { ignoreCase: ["team"] })).toThrow('the schema gives "team" the type number')

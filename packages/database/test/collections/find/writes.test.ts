@@ -33,6 +33,8 @@ describe.each([[[]], [["rank"]], [["state"]], [[["state", "rank"]]]])("with the 
     const table = await fill(12)
     const other = world.process().in(tasks)
     const { cursor } = await table.find({}, { sort: ["rank"], limit: 2 }).page()
+    // The cursor's own row is selected, and then returns to the position of the cursor.
+    await table.patch(1, { rank: 4.5 })
     const interfering = collection("tasks", {
       key: [Number],
       index,
@@ -42,6 +44,7 @@ describe.each([[[]], [["rank"]], [["state"]], [[["state", "rank"]]]])("with the 
           vendor: "test",
           validate: async (value) => {
             if (value.rank === 2 && value.state === "done") {
+              await other.patch(1, { rank: 1 })
               await other.patch(3, { state: "closed" })
               await other.patch(4, { rank: -1 })
               await other.patch(5, { rank: 5.5 })
