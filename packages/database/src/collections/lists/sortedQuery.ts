@@ -11,7 +11,7 @@ import { readRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
-import type { Keyed, Listed, Query, RowFinder } from "../queries/Query.ts"
+import type { Keyed, Listed, Pages, Query, RowFinder } from "../queries/Query.ts"
 import { ColumnReader } from "../reports/columns.ts"
 import { comparePositions, FirstRows, type Kept, type Position } from "../reports/FirstRows.ts"
 import { keptBytesMax, keptMax, type Part } from "../reports/order.ts"
@@ -91,6 +91,34 @@ export const sortedQuery = (
   return { query, selection: { offset: 0, limit: selection.limit, where: undefined } }
 }
 
+const tooLarge = ({ name }: AnyCollection, what: string): Error => {
+  const problem = `sort keeps at most ${what}, with the rows that offset skips. Set a limit and use the cursor, or use find with an index in this order`
+  return errorIn(name, problem, "invalid-argument", "too-large")
+}
+
+/** Calls `visit` for each row after the cursor. The same `position` object is reused for all rows. */
+type Scan = (visit: (position: Position, rowBytes: number) => void, afterPage?: () => void) => Promise<void>
+
+/** Keeps the first rows of a scan, and yields their positions in pages whose rows one request can read. */
+const pagesOfFirst = async function* ({ definition, selection, terms }: Sort, scan: Scan, limit: number): Pages<Kept> {
+  const first = new FirstRows(terms, selection.offset + limit)
+  // Use the list's own limit here. `limit` includes the extra row that detects a next page, which must not count
+  // against `keptMax`.
+  const mayExceed = selection.offset + selection.limit > keptMax
+  const add = (position: Position, rowBytes: number): void => {
+    first.add(position, rowBytes)
+    if (mayExceed && first.size > keptMax) throw tooLarge(definition, `${keptMax} rows`)
+  }
+  await scan(add, () => first.detach())
+  if (first.isIncomplete) throw tooLarge(definition, `${keptBytesMax / 2 ** 20} MiB of keys and sort values`)
+  const sorted = await first.sorted(selection.offset)
+  for (let start = 0, end = 0; start < sorted.length; start = end) {
+    const endMax = Math.min(sorted.length, start + smallReadMax)
+    for (let bytes = 0; end < endMax && bytes < pageBytesMax; end++) bytes += sorted[end]!.rowBytes
+    yield sorted.slice(start, end)
+  }
+}
+
 export const sortedFinder = (
   sort: Sort,
   view: KvSnapshot,
@@ -98,12 +126,9 @@ export const sortedFinder = (
   after: Position | undefined
 ): RowFinder => {
   const { definition, selection, shapes, terms } = sort
-  const { offset } = selection
   const all = { ...selection, offset: 0, limit: unlimited }
   let total: number | undefined
-
-  /** Calls `visit` for each row after the cursor. The same `position` object is reused for all rows. */
-  const scan = async (visit: (position: Position, rowBytes: number) => void, afterPage?: () => void): Promise<void> => {
+  const scan: Scan = async (visit, afterPage) => {
     const reader = new ColumnReader(shapes, definition, terms)
     const parts = terms.map((): Part => null)
     const position: Position = { parts, key: new Uint8Array() }
@@ -118,33 +143,9 @@ export const sortedFinder = (
     total = count
   }
 
-  const tooLarge = (what: string): Error => {
-    const problem = `sort keeps at most ${what}, with the rows that offset skips. Set a limit and use the cursor, or use find with an index in this order`
-    return errorIn(definition.name, problem, "invalid-argument", "too-large")
-  }
-
-  const pagesOfFirst = async function* (limit: number): AsyncGenerator<ReadonlyArray<Kept>> {
-    const first = new FirstRows(terms, offset + limit)
-    // Use the list's own limit here. `limit` includes the extra row that detects a next page, which must not count
-    // against `keptMax`.
-    const mayExceed = offset + selection.limit > keptMax
-    const add = (position: Position, rowBytes: number): void => {
-      first.add(position, rowBytes)
-      if (mayExceed && first.size > keptMax) throw tooLarge(`${keptMax} rows`)
-    }
-    await scan(add, () => first.detach())
-    if (first.isIncomplete) throw tooLarge(`${keptBytesMax / 2 ** 20} MiB of keys and sort values`)
-    const sorted = await first.sorted(offset)
-    for (let start = 0, end = 0; start < sorted.length; start = end) {
-      const endMax = Math.min(sorted.length, start + smallReadMax)
-      for (let bytes = 0; end < endMax && bytes < pageBytesMax; end++) bytes += sorted[end]!.rowBytes
-      yield sorted.slice(start, end)
-    }
-  }
-
   return {
     rows: async function* (limit) {
-      for await (const page of pagesOfFirst(limit)) {
+      for await (const page of pagesOfFirst(sort, scan, limit)) {
         const keys = page.map(({ key }) => key)
         const rows = await readRows(view, keys)
         yield page.flatMap(({ key, parts }, i): Array<Listed> => (rows[i] ? [[key, rows[i], undefined, parts]] : []))
@@ -152,7 +153,7 @@ export const sortedFinder = (
     },
     keys: async (limit) =>
       (async function* () {
-        for await (const page of pagesOfFirst(limit))
+        for await (const page of pagesOfFirst(sort, scan, limit))
           yield page.map(({ key, parts }): Keyed => [key, undefined, undefined, parts])
       })(),
     count: async (limit) => {
@@ -160,7 +161,7 @@ export const sortedFinder = (
       if (after === undefined) return countSelected(unsorted, { ...selection, limit })
       let count = 0
       await scan(() => count++)
-      return Math.min(limit, Math.max(0, count - offset))
+      return Math.min(limit, Math.max(0, count - selection.offset))
     },
     total: async () => total ?? countSelected(unsorted, all),
     skip: async () => undefined

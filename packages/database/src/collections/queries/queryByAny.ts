@@ -25,7 +25,7 @@ import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { directFor, expiredKeys } from "./countKeys.ts"
 import { MergedEntries, type ReadMore, requestsMax } from "./MergedEntries.ts"
-import { byRowsOnly, type Finder, type Keyed, type Listed, type Query } from "./Query.ts"
+import { byRowsOnly, type Finder, type Keyed, type Listed, type Pages, type Query } from "./Query.ts"
 import type { Search } from "./Search.ts"
 import { gapRowsFor } from "./searchGaps.ts"
 import { hitsInIndex, inIndex, storedIndexOf } from "./searchIndex.ts"
@@ -98,10 +98,8 @@ export const queryByAny = (
       }
       await shapes.indexes.checkVersion(definition, index, view)
       const stored = index.field === whole.name ? searches : searches.map((search) => inIndex(search, index.field))
-      return finderInIndex(
-        { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches: stored, view },
-        after
-      )
+      const opened = { after, collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches: stored, view }
+      return finderInIndex(opened)
     }
   }
 }
@@ -127,6 +125,7 @@ interface Opened {
   readonly index: ReadyIndex
   /** One search per value, with the name of the stored index instead of the declared name. */
   readonly searches: ReadonlyArray<Search>
+  readonly after: Uint8Array | undefined
   readonly keyPrefix: Uint8Array | undefined
   readonly reverse: boolean
   readonly hasPaths: boolean
@@ -135,42 +134,68 @@ interface Opened {
   readonly has: Finder["has"]
 }
 
-const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder => {
-  const { collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches, view } = opened
-  const rows = sharedRowsOf(collection)
+/**
+ * Returns the range of a value's entries after the cursor. An entry in a unique index does not contain the row key, so
+ * its range cannot be narrowed, and `mergedEntries` filters it instead.
+ */
+const entriesLeft = ({ after, index, keyPrefix, reverse }: Opened, { all, isOneValue }: Search) => {
+  if (index.isUnique && isOneValue) return all
+  const range = keyPrefix === undefined ? all : tuplesWith(join(all.start, keyPrefix))
+  return rangeAfterCursor(range, all.start, after, reverse)
+}
+
+const mergedEntries = (opened: Opened, limit: number, expired: ReadonlyArray<Uint8Array> = []): MergedEntries => {
+  const { after, gaps, index, reverse, searches, view } = opened
   const direction = reverse ? -1 : 1
   const isLeft = ({ packed }: { readonly packed: Uint8Array }) =>
     after === undefined || direction * Buffer.compare(packed, after) > 0
-  /**
-   * Returns the range of a value's entries after the cursor. An entry in a unique index does not contain the row key,
-   * so its range cannot be narrowed, and `isLeft` filters it instead.
-   */
-  const entriesLeft = ({ all, isOneValue }: Search) => {
-    if (index.isUnique && isOneValue) return all
-    const range = keyPrefix === undefined ? all : tuplesWith(join(all.start, keyPrefix))
-    return rangeAfterCursor(range, all.start, after, reverse)
-  }
-
-  const merged = (limit: number, expired: ReadonlyArray<Uint8Array> = []): MergedEntries => {
-    const ids = new Set(expired.map(mapKey))
-    const reads = searches.map((search): ReadMore => {
-      let range = entriesLeft(search)
-      return async (size) => {
-        for (;;) {
-          const hits = await hitsInIndex(view, search, range, size, index.isUnique)
-          const last = hits[size - 1]
-          if (last !== undefined) range = restOf(range, last.entry, reverse)
-          const found = hits.filter((hit) => isLeft(hit) && !(ids.size > 0 && ids.has(mapKey(hit.entry))))
-          if (found.length > 0 || last === undefined) return { found, isLast: last === undefined }
-        }
+  const ids = new Set(expired.map(mapKey))
+  const reads = searches.map((search): ReadMore => {
+    let range = entriesLeft(opened, search)
+    return async (size) => {
+      for (;;) {
+        const hits = await hitsInIndex(view, search, range, size, index.isUnique)
+        const last = hits[size - 1]
+        if (last !== undefined) range = restOf(range, last.entry, reverse)
+        const found = hits.filter((hit) => isLeft(hit) && !(ids.size > 0 && ids.has(mapKey(hit.entry))))
+        if (found.length > 0 || last === undefined) return { found, isLast: last === undefined }
       }
-    })
-    const listed = Array.from(gaps.values(), (packed) => ({ packed })).filter(isLeft)
-    listed.sort((a, b) => direction * Buffer.compare(a.packed, b.packed))
-    if (listed.length > 0) reads.push(async () => ({ found: listed, isLast: true }))
-    return new MergedEntries(reads, limit, reverse)
-  }
+    }
+  })
+  const listed = Array.from(gaps.values(), (packed) => ({ packed })).filter(isLeft)
+  listed.sort((a, b) => direction * Buffer.compare(a.packed, b.packed))
+  if (listed.length > 0) reads.push(async () => ({ found: listed, isLast: true }))
+  return new MergedEntries(reads, limit, reverse)
+}
 
+const rowsInIndex = async function* (opened: Opened, limit: number): Pages<Listed> {
+  const { collection, gaps, has, hasPaths, view } = opened
+  const [rows, merging, size] = [sharedRowsOf(collection), mergedEntries(opened, limit), new PageSize(smallReadMax)]
+  let wanted = limit
+  let passed = 0
+  for (let left = await merging.next(); left.length > 0; left = await merging.next()) {
+    while (left.length > 0) {
+      // Expired rows do not count as results. Read as many extra rows as were skipped so far, because more expired rows
+      // will probably follow.
+      const next = left.splice(0, Math.min(size.rows, wanted + passed))
+      const stored = next.map((packed) => join(rows, packed))
+      const found: Array<Listed> = []
+      for (const [i, row] of (await readRows(view, stored, size)).entries()) {
+        const key = stored[i]!
+        const isSure = !hasPaths && (gaps.size === 0 || !gaps.has(mapKey(next[i]!)))
+        if (row !== undefined && (isSure || (await has([key, row])))) found.push([key, row])
+        else passed += 1
+      }
+      yield found
+      wanted -= found.length
+      if (wanted <= 0) return
+    }
+  }
+}
+
+const finderInIndex = (opened: Opened): Finder => {
+  const { collection, gaps, has, hasPaths, index, reverse, searches, view } = opened
+  const rows = sharedRowsOf(collection)
   // An index on paths can have entries without a row; see LowestSortKeys.ts.
   const isExact = !hasPaths && gaps.size === 0
   const entries = { collection, range: tuplesWith(indexOf(collection, index.field)), index, reverse }
@@ -178,73 +203,40 @@ const finderInIndex = (opened: Opened, after: Uint8Array | undefined): Finder =>
     const expired = isExact ? await expiredAhead(view, { ...entries, limit }) : undefined
     if (expired === undefined) return undefined
     return (async function* () {
-      const merging = merged(limit, expired)
-      for (let next = await merging.next(); next.length > 0; next = await merging.next()) {
+      const merging = mergedEntries(opened, limit, expired)
+      for (let next = await merging.next(); next.length > 0; next = await merging.next())
         yield next.map((packed): Keyed => [join(rows, packed)])
-      }
     })()
   }
-
   const skip: Finder["skip"] = async (count) => {
     const pages = await keys(count)
     if (pages === undefined) return undefined
     const slices = new TimeSlices()
     let skipped = 0
-    let last = after
+    let { after } = opened
     for await (const page of pages) {
       await slices.before(page.length)
       const passed = page.slice(0, count - skipped)
       skipped += passed.length
-      last = passed.at(-1)?.[0].subarray(rows.length) ?? last
+      after = passed.at(-1)?.[0].subarray(rows.length) ?? after
       if (skipped === count) break
     }
-    return { skipped, rest: finderInIndex(opened, last) }
+    return { skipped, rest: finderInIndex({ ...opened, after }) }
   }
-
-  return {
-    rows: async function* (limit) {
-      const merging = merged(limit)
-      const size = new PageSize(smallReadMax)
-      let wanted = limit
-      let passed = 0
-      for (let left = await merging.next(); left.length > 0; left = await merging.next()) {
-        while (left.length > 0) {
-          // Expired rows do not count as results. Read as many extra rows as were skipped so far, because more expired
-          // rows will probably follow.
-          const next = left.splice(0, Math.min(size.rows, wanted + passed))
-          const stored = next.map((packed) => join(rows, packed))
-          const found: Array<Listed> = []
-          for (const [i, row] of (await readRows(view, stored, size)).entries()) {
-            const key = stored[i]!
-            const isSure = isExact || (!hasPaths && !gaps.has(mapKey(next[i]!)))
-            if (row !== undefined && (isSure || (await has([key, row])))) found.push([key, row])
-            else passed += 1
-          }
-          yield found
-          wanted -= found.length
-          if (wanted <= 0) return
-        }
-      }
-    },
-    keys,
-    count: async (limit) => {
-      const direct = directFor(view, entries)
-      if (!isExact || direct === undefined) return undefined
-      // Count by skipping over the keys. That is no slower than counting in the store if each value has one entry, or
-      // if few keys are needed.
-      if (index.isUnique || Number.isFinite(limit)) return (await skip(limit))?.skipped
-      const ranges = searches.map(entriesLeft)
-      let count = 0
-      for (let at = 0; at < ranges.length; at += requestsMax) {
-        const counting = ranges
-          .slice(at, at + requestsMax)
-          .map((range) => direct.count(storable(range), limit, reverse))
-        for (const counted of await Promise.all(counting)) count += counted.count
-      }
-      const expired = count === 0 ? [] : await expiredKeys(view, entries, count)
-      return expired && count - expired.filter((entry) => ranges.some((range) => isIn(range, entry))).length
-    },
-    skip,
-    has
+  const count: Finder["count"] = async (limit) => {
+    const direct = directFor(view, entries)
+    if (!isExact || direct === undefined) return undefined
+    // Count by skipping over the keys. That is no slower than counting in the store if each value has one entry, or if
+    // few keys are needed.
+    if (index.isUnique || Number.isFinite(limit)) return (await skip(limit))?.skipped
+    const ranges = searches.map((search) => entriesLeft(opened, search))
+    let sum = 0
+    for (let at = 0; at < ranges.length; at += requestsMax) {
+      const counting = ranges.slice(at, at + requestsMax).map((range) => direct.count(storable(range), limit, reverse))
+      for (const counted of await Promise.all(counting)) sum += counted.count
+    }
+    const expired = sum === 0 ? [] : await expiredKeys(view, entries, sum)
+    return expired && sum - expired.filter((entry) => ranges.some((range) => isIn(range, entry))).length
   }
+  return { rows: (limit) => rowsInIndex(opened, limit), keys, count, skip, has }
 }

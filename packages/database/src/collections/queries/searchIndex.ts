@@ -227,15 +227,9 @@ export const searchIndex = async function* (
     // Expired rows do not count as results. Read as many extra entries as were skipped so far, because more expired
     // rows will probably follow.
     const size = Math.min(wanted + skipped, ready ? pageMax : sortedMax)
-    const checking =
-      ready && range === search.range ? shapes.indexes.checkVersion(definition, ready.index, reader) : undefined
-    const readHits = () =>
-      ready
-        ? hitsInIndex(reader, search, range, size, ready.index.isUnique)
-        : hitsInRows(shapes, reader, { ...search, range }, size, lowest)
-    // The async wrapper turns a synchronous exception of the read into a rejection, so that a rejection of `checking`
-    // is still handled.
-    const reading = checking ? Promise.all([(async () => readHits())(), checking]).then(([hits]) => hits) : readHits()
+    const reading = ready
+      ? nextHits(shapes, reader, search, range, size, ready.index)
+      : hitsInRows(shapes, reader, { ...search, range }, size, lowest)
     const page = reading instanceof Promise ? await reading : reading
     const sorted = gaps?.merged(page, page.length < size) ?? page
     // Filter by sort key. An entry of a unique index sorts before its row's sort key, so a reverse search reads the
@@ -269,6 +263,15 @@ export const searchIndex = async function* (
     if (last === undefined || page.length < size) return
     range = restOf(range, last.entry, reverse)
   }
+}
+
+/** Like `hitsInIndex`. At the start of a search, also checks that the definition fits the stored shape. */
+const nextHits = (shapes: Shapes, view: KvSnapshot, search: Search, range: Range, size: number, index: ReadyIndex) => {
+  const checking = range === search.range ? shapes.indexes.checkVersion(search.definition, index, view) : undefined
+  const readHits = () => hitsInIndex(view, search, range, size, index.isUnique)
+  // The async wrapper turns a synchronous exception of the read into a rejection, so that a rejection of `checking` is
+  // still handled.
+  return checking ? Promise.all([(async () => readHits())(), checking]).then(([hits]) => hits) : readHits()
 }
 
 /**
