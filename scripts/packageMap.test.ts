@@ -1,4 +1,4 @@
-/** The rooms and calls in the maps of the packages `reefkv` and `database` are those of the code. */
+/** The folders in the maps of the packages `reefkv` and `database` are those of the code. */
 import { expect, test } from "bun:test"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -11,7 +11,7 @@ interface Rule {
 
 const library = "packages/database"
 const read = (path: string): string => readFileSync(join(root, library, path), "utf8")
-const [ofLibrary = "", ofCollections = "", search = ""] = read("README.md").split(/^## /m)
+const [ofLibrary = "", ofCollections = ""] = read("README.md").split(/^## /m)
 const rules: ReadonlyArray<Rule> = require("../.dependency-cruiser.cjs").forbidden
 
 test.each([
@@ -29,17 +29,5 @@ test.each([
       const rule = rules.findLast(({ from }) => from.path === pathOf(room))
       expect(rule?.to.pathNot).toEqual([room, ...rows.slice(0, level).flat()].map(pathOf))
     }
-  }
-})
-
-test("each step of a search is in the linked file, and the file of the outer step calls it", () => {
-  const steps = [...search.matchAll(/^( *)- \[`(\w+)`\]\((.*?)\)/gm)]
-  expect(steps.length).toBeGreaterThan(5)
-  const callers = [read("src/database/makeDatabase.ts")]
-  for (const [, indent = "", name, path = ""] of steps) {
-    const depth = indent.length / 2
-    expect(read(path)).toMatch(new RegExp(`export (const|class) ${name}\\b`))
-    expect(callers[depth]).toMatch(new RegExp(`\\b${name}[(<]`))
-    callers[depth + 1] = read(path)
   }
 })

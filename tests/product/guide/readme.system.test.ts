@@ -17,6 +17,7 @@ const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../../packages/reefkv/README.md": 2,
   "../../../docs/reference/collections.md": 2,
+  "../../../docs/internals/find.md": 1,
   [guide("adapters")]: 4,
   [guide("collections")]: 9,
   [guide("deploys")]: 1,
