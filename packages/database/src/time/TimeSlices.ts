@@ -13,10 +13,12 @@ export const rowsPerYield = 2_048
 
 export class TimeSlices {
   private rows: number
+  private readonly rowsMax: number
 
   /** `rows` is the number of rows that were already processed in the current slice. */
-  constructor(rows = 0) {
+  constructor(rows = 0, rowsMax = rowsPerYield) {
     this.rows = rows
+    this.rowsMax = rowsMax
   }
 
   /**
@@ -24,7 +26,7 @@ export class TimeSlices {
    * resolves when the next slice begins.
    */
   before(rows: number): Promise<void> | undefined {
-    const isUsedUp = this.rows > 0 && this.rows + rows > rowsPerYield
+    const isUsedUp = this.rows > 0 && this.rows + rows > this.rowsMax
     this.rows = isUsedUp ? rows : this.rows + rows
     return isUsedUp ? yieldToEventLoop() : undefined
   }

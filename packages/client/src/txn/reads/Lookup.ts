@@ -17,6 +17,8 @@ export interface Lookup {
    * entries are those of `page`. If there is no page, the first of `keys` is the only entry.
    */
   readonly rowPrefix?: Uint8Array | undefined
+  /** Lets a store in this process end its answer at this size. Other stores always get a limit. */
+  readonly pageLimit?: kvrpcpb.PageLimit | undefined
 }
 
 /** The result of a lookup. Its bytes must not be changed, because a store in this process may still use them. */
@@ -111,7 +113,7 @@ export const lookUpNow = (
   const anywhere = codec.api === "V2" ? inV2 : inV1
   const region =
     page === undefined ? anywhere : page.reverse ? cache.locateBefore(page.range.end) : cache.locate(page.range.start)
-  const reply = region && readNow(requestOf(codec, lookup, at, region))
+  const reply = region && readNow(requestOf(codec, lookup, at, region, lookup.pageLimit))
   return region && reply && lookedUpIn(codec, lookup, reply, region)
 }
 

@@ -7,12 +7,14 @@ import { type VirtualStore, virtualStore } from "../../../../../tests/product/vi
 import { clientsOfPart } from "../../../../embedded/src/inProcess/StorePart.ts"
 import { collection, type Database, type Duration, unchecked } from "../../../../reefkv/src/index.ts"
 import { deleteDue, type ExpiryList } from "../../../src/background/deleteDue.ts"
+import { entriesOf } from "../../../src/collections/definitions/indexEntries.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { findRow, writeRow } from "../../../src/collections/rows/writeRow.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
 import { packKey } from "../../../src/format/key.ts"
-import { expiriesBetween, expiryKey, rowKeyOf } from "../../../src/format/layout.ts"
+import { encodeRow, expiriesBetween, expiryKey, rowKeyOf } from "../../../src/format/layout.ts"
 import { later, msOf } from "../../../src/format/timestamps.ts"
+import { encodeValue } from "../../../src/format/values.ts"
 import { pageBytesMax } from "../../../src/store/PageSize.ts"
 
 interface Session {
@@ -190,21 +192,49 @@ test.each([
     }
   })
   const seen: Array<number | undefined> = []
-  const list: ExpiryList = {
+  const list: ExpiryList<Uint8Array | undefined> = {
     between: expiriesBetween,
     ownerOf: () => "other",
-    keyOf: (_, value) => {
-      asked++
-      return Uint8Array.of(0xf0, ...value)
+    prefetch: (txn, entries) => {
+      asked += entries.length
+      return txn.getMany(entries.map(([, value]) => Uint8Array.of(0xf0, ...value)))
     },
     remove: (txn, entry, [id], prefetched) => {
-      if (prefetched !== undefined) seen.push(prefetched.value?.[0])
+      if (prefetched !== undefined) seen.push(prefetched[0])
       txn.delete(entry)
       return id === largeId ? pageBytesMax : 0
     }
   }
   await deleteDue(await remoteStore(), list, 0, () => false)
   expect([seen, asked, await expiries()]).toEqual([ids.slice(from, to), keysAsked, 0])
+})
+
+test.each([
+  ["an embedded", async () => store],
+  ["a remote", () => remoteStore()]
+])("a deletion in %s store spares the unique entries that other rows own", async (_, storeOf) => {
+  const rows = Array.from({ length: 200 }, (_, id): [number, Session] => [id, { user: "ada", token: `${id}` }])
+  await db.in(sessions).putMany(rows, { ttl: "1ms" })
+  await db.in(sessions).put(1_000, { user: "bob", token: "live" })
+  const { target } = (await newShapes().find("sessions"))!
+  const token = target.indexes.find(({ isUnique }) => isUnique)!
+  await expired()
+  // As after an earlier release has filled the index, these rows lack their entries. The owner of each value is a live
+  // row, an earlier expired row, and a later one.
+  await store.transaction(async (txn) => {
+    for (const [id, taken] of [
+      [100, "live"],
+      [106, "105"],
+      [108, "109"]
+    ] as const) {
+      const packed = packKey([id])
+      const row = (await findRow(txn, "sessions", packed))!
+      txn.put(rowKeyOf("sessions", packed), encodeRow({ ...row, encoded: encodeValue({ user: "ada", token: taken }) }))
+      txn.delete(entriesOf("sessions", token, { token: `${id}` }, packed)[0]!)
+    }
+  })
+  await deleteExpired(await storeOf(), newShapes(), 0, () => false)
+  expect(await db.checkIndexes(sessions)).toMatchObject({ rows: 1, entries: 2, faults: 0 })
 })
 
 test("an update of a row that has not expired leaves its unchanged index entries alone", async () => {
