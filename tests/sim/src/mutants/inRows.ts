@@ -38,7 +38,7 @@ export const inRows: MutantsByName = {
   "stale-expiry-deletes-the-row": {
     what: "a row is deleted at its former expiry, although it was written again",
     workload: "rows",
-    in: "deleteExpired",
+    in: "findDue",
     from: "row?.isExpired === true",
     to: "row !== undefined"
   },
