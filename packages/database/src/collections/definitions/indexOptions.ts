@@ -157,6 +157,20 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
     return 'a path has names with dots between them, and [] after the name of an array, like "address.city" or "items[].sku"'
   }
   if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
+  const part = partAt(schema, steps)
+  if (typeof part !== "object") return part
+  if (part.output === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
+  return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+}
+
+/** Returns why no row can have this field or path, or undefined if one can. */
+export const whyAbsent = (schema: Schema, field: string): string | undefined => {
+  const part = partAt(schema, (isProperty(schema, field) ? undefined : stepsOf(field)) ?? [field])
+  return typeof part === "string" ? part : undefined
+}
+
+/** Returns the part of the schema at a path, the reason why there is none, or undefined if the schema does not tell. */
+const partAt = (schema: Schema, steps: ReadonlyArray<string>): ReturnType<typeof outputPartOf> | string | undefined => {
   let part = outputPartOf(partOf(schema))
   for (const [at, step] of steps.entries()) {
     // Skip the check if the type is unknown, or if the row is not an object. Such a row can have fields that its schema
@@ -176,6 +190,5 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
       part = next
     }
   }
-  if (part.output === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
-  return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+  return part
 }

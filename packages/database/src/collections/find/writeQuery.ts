@@ -6,6 +6,7 @@ import type { KvSnapshot } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
 import { hasElements } from "../../format/indexPaths.ts"
 import { sharedRowsOf, tuplesWith } from "../../format/layout.ts"
+import { whyAbsent } from "../definitions/indexOptions.ts"
 import { type Bound, checkBoundType } from "../lists/checkBounds.ts"
 import { unlimited } from "../lists/selectRows.ts"
 import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"
@@ -90,11 +91,18 @@ const endsOf = (query: FindQuery, view: KvSnapshot, { field, ignoreCase }: Condi
     }
   }
 
-/** Returns the query of a write. Throws if `unset` names a condition that the program has left undefined. */
+/**
+ * Returns the query of a write. Throws if `unset` names a condition that the program has left undefined. Also throws for
+ * a field that the schema cannot return, because `null` would match that field in every row.
+ */
 export const writeQueryOf = (query: FindQuery, call: string, unset: string | undefined): WriteQuery => {
   const { conditions, declared, definition } = query
   if (unset !== undefined)
     throw errorIn(definition.name, `${call}: ${unset} is undefined. Give it a value, or leave the condition out`)
+  for (const field of conditions.keys()) {
+    const problem = whyAbsent(definition.schema, field)
+    if (problem !== undefined) throw errorIn(definition.name, `${call}: ${problem}`)
+  }
   const [byKey] = declared
   return {
     rowRange: byKey === undefined ? tuplesWith(sharedRowsOf(definition.name)) : rangeOfSource(definition, byKey),

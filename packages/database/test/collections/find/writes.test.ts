@@ -1,5 +1,7 @@
 /** The writes of a `find` beside other writers. likeList.test.ts checks that they change the rows of a read. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import * as v from "valibot"
+import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 
@@ -87,4 +89,38 @@ test("a delete respects references", async () => {
 test("a snapshot's find has no writes", async () => {
   const tasks = collection("tasks", { key: [Number], value: unchecked() })
   expect((await db.snapshot()).in(tasks).find({}).delete).toBeUndefined()
+})
+
+describe("a condition on a field that the schema lacks", () => {
+  const fill = async (value) => {
+    const table = db.in(collection("people", { key: [Number], value }))
+    await table.putMany([1, 2].map((id) => [id, { name: "Ada", address: { city: "Delft" } }]))
+    return table
+  }
+  const fields = { name: z.string(), note: z.string().optional(), address: z.object({ city: z.string() }).optional() }
+
+  test.each(["nmae", "address.ctiy"])("%s is refused by a write", async (field) => {
+    const table = await fill(z.object(fields))
+    await expect(table.find({ [field]: null }).delete()).rejects.toThrow(
+      `has no field ${field.split(".").at(-1)}; available`
+    )
+    expect(await table.list().count()).toBe(2)
+  })
+
+  test.each([
+    ["an optional field", z.object(fields), "note"],
+    ["a field of one option", z.union([z.object(fields), z.object({ age: z.number() })]), "age"],
+    ["a loose object", z.looseObject(fields), "other"],
+    ["a loose object of valibot", v.looseObject({ name: v.string() }), "other"],
+    [
+      "a path in an optional object",
+      z.object({ ...fields, job: z.object({ title: z.string() }).optional() }),
+      "job.title"
+    ],
+    ["an optional object", z.object({ ...fields, job: z.object({}).optional() }), "job"],
+    ["a record", z.record(z.string(), z.unknown()), "other"],
+    ["no schema", unchecked(), "other"]
+  ])("is not assumed for %s", async (_, schema, field) => {
+    expect(await (await fill(schema)).find({ [field]: null }).delete()).toBe(2)
+  })
 })
