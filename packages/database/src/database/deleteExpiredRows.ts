@@ -49,7 +49,7 @@ export const deleteExpiredRows = async (
         if (row?.isExpired === false) continue
         txn.delete(entry)
         if (shape === undefined || row === undefined) continue
-        await writeRow(txn, shape.target, packed, row, undefined)
+        await writeRow(txn, shape.target, { packed, previous: row, next: undefined })
         deleted += 1
       }
       return { deleted, handled }

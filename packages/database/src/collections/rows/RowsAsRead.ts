@@ -65,7 +65,7 @@ export class RowsAsRead {
           isFaulty ||= overlap(gone ?? [], entries)
         }
         // Delete an expired row that has the value, because a transaction that has seen it alive could renew it.
-        else if (overlap(fresh, entries)) await writeRow(txn, target, other, row, undefined)
+        else if (overlap(fresh, entries)) await writeRow(txn, target, { packed: other, previous: row, next: undefined })
       }
       txn.allowTimeFor(page.rows.length, 0)
       rest = page.rest

@@ -115,7 +115,11 @@ class Conversion {
       const { limit, target } = await work.shapes.current(collection)
       txn.limitCommit(limit)
       // Pass the old row with the new version, so that an existing orphan does not stop the conversion.
-      await writeRow(txn, target, packed, { ...row, version }, await rowIn(work, definition, version, packed, row))
+      await writeRow(txn, target, {
+        packed,
+        previous: { ...row, version },
+        next: await rowIn(work, definition, version, packed, row)
+      })
       onRowRewritten(txn, collection)
     }
     const visitExpired = deletingExpired(work.shapes, collection)

@@ -66,7 +66,7 @@ export const clearRows = (writer: TableWriter, bounds: KeyBounds = {}): Promise<
 const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Promise<boolean> => {
   const previous = await findRow(txn, target.collection, packed)
   if (previous === undefined) return false
-  await writeRow(txn, target, packed, previous, undefined)
+  await writeRow(txn, target, { packed, previous, next: undefined })
   return !previous.isExpired
 }
 
@@ -85,7 +85,7 @@ const clearPage = async (txn: StoreTransaction, target: Target, range: Range, si
   let count = 0
   for (const [key, row] of rows) {
     if (!(await hasExpired(key, row, txn))) count += 1
-    await writeRow(txn, target, partOfBytes(key, keyStart), row, undefined)
+    await writeRow(txn, target, { packed: partOfBytes(key, keyStart), previous: row, next: undefined })
   }
   return { count, rest }
 }

@@ -94,7 +94,8 @@ export const putRow = async (
   const before = alive && orElse(() => decodeValue(alive.encoded), undefined)
   const mayKeep = before !== undefined && (alive?.version !== version || mayHaveUnknowns(schema, before))
   const encoded = mayKeep ? await encodedOver(writer, row, alive) : row.encoded
-  await writeRow(txn, target, packed, previous, { encoded, expiresMs, version }, before)
+  const next = { encoded, expiresMs, version }
+  await writeRow(txn, target, { packed, previous, next, decodedPrevious: before })
 }
 
 const readsRows = (mode: Mode, target: Target): boolean => mode !== "replace" || needsPrevious(target)

@@ -47,7 +47,7 @@ export const downgradeQueue = async (
     if (next === undefined) return
     const shape = await shapes.forWrite(messages)
     txn.limitCommit(shape.limit)
-    await writeRow(txn, shape.target, packed, row, { ...row, encoded: next })
+    await writeRow(txn, shape.target, { packed, previous: row, next: { ...row, encoded: next } })
     onRowRewritten(txn, collection)
   }
   // Do a dry run first, so that a message which the old form cannot hold is refused before anything has changed.

@@ -246,7 +246,7 @@ test("an update of a row that has not expired leaves its unchanged index entries
     const row = await findRow(txn, "sessions", packed)
     const note = (key: Uint8Array) => void written.push(key)
     const recording = { get: txn.get, timestamp: txn.timestamp, put: note, delete: note }
-    await writeRow(recording, target, packed, row, row)
+    await writeRow(recording, target, { packed, previous: row, next: row })
     expect(written).toEqual([expiryKey(row!.expiresMs, "sessions", packed), rowKeyOf("sessions", packed)])
   })
 })
