@@ -13,7 +13,7 @@ import { updateRow, upsertRow } from "../writes/changeRow.ts"
 import { collectRows } from "../writes/collectRows.ts"
 import { createRow } from "../writes/createRow.ts"
 import { asYielded, createRows } from "../writes/createRows.ts"
-import { creationOf } from "../writes/creation.ts"
+import { creationOf, type GeneratedIds } from "../writes/creation.ts"
 import { putMany, putOne } from "../writes/putRows.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
 import { expireRow } from "../writes/rowExpiry.ts"
@@ -32,6 +32,7 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
   ReturnType<typeof writesOfList>
 > {
   readonly #writer: TableWriter
+  readonly #ids: GeneratedIds = { lastId: 0 }
 
   constructor(access: WriteAccess, definition: Collection<K, I, O, F>) {
     const writer = new TableWriter(access, definition)
@@ -56,12 +57,12 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
   }
 
   create(value: unknown, options?: PutOptions): Promise<O> {
-    return createRow(this.#writer, value, options) as Promise<O>
+    return createRow(this.#writer, this.#ids, value, options) as Promise<O>
   }
 
   async createMany(values: Iterable<unknown>, options?: PutOptions): Promise<Array<O>> {
     const writer = this.#writer
-    const creation = creationOf("createMany", writer, options)
+    const creation = creationOf("createMany", writer, this.#ids, options)
     const copy = Array.isArray(values) ? undefined : asYielded
     const all = collectRows(writer.definition.name, "createMany", values, "values", copy)
     return createRows(creation, all) as Promise<Array<O>>

@@ -1,9 +1,10 @@
 /**
  * Runs the writes of one table. Every write takes the same steps:
  *
- * 1. `write` waits for the earlier writes of the same keys.
- * 2. `attempt` waits until the collection's shape is stored, if this is the first write.
- * 3. `transact` runs the write's body in a transaction, with the current shape.
+ * 1. `access.inOrder` waits for the earlier writes of the same keys.
+ * 2. `transact` waits until the collection's shape is stored, and runs the write's body in a transaction.
+ *
+ * `retried` repeats a write that has found a unique index unfilled. Any other write passes through it unchanged.
  *
  * The steps avoid `await`. A suspended async function takes over 500 bytes, and a burst of writes would hold one for
  * each waiting call.
@@ -19,12 +20,11 @@ import type { InSteps } from "../lists/changeList.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
 import { isInTransaction } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
-import { putRow } from "../writes/putRows.ts"
 import type { Body, RowWriter } from "../writes/RowWriter.ts"
 import { withGroupCommit } from "./groupCommit.ts"
 import type { WriteAccess } from "./WriteAccess.ts"
 
-/** The public members are arrow functions, because the functions in `writes` destructure and copy a writer. */
+/** The public members are arrow functions, because the functions in `writes` destructure a writer. */
 export class TableWriter implements RowWriter {
   readonly access: WriteAccess
   readonly definition: AnyCollection
@@ -37,43 +37,6 @@ export class TableWriter implements RowWriter {
     this.rows = sharedRowsOf(definition.name)
     this.isOwn = !isInTransaction(access)
   }
-
-  readonly write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
-    const { access, definition } = this
-    // Prepare the shape before queueing. The first writes then share one attempt to store the shape, and fail together
-    // if the cluster is down.
-    const preparing = access.shapes.beforeWrite(definition)
-    preparing?.catch(reportedLater)
-    // New serial ids claim a range of keys. Such a write leaves the queue to wait, or it would hold up all those keys.
-    if (typeof claim === "object" && "start" in claim)
-      return this.retried(() =>
-        access.inOrder(definition.name, claim, (permit) => this.attempt(permit, body, preparing))
-      )
-    return access.inOrder(definition.name, claim, (permit) => this.begin(permit, body, preparing))
-  }
-
-  readonly update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
-    const { access, definition } = this
-    if (definition.groupCommit !== true || access.writes === undefined) return this.write(packed, body)
-    const start = withGroupCommit(access.writes, definition, packed, body, (permit, all) => this.begin(permit, all))
-    return access.inOrder(definition.name, packed, start)
-  }
-
-  readonly writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
-    checking.catch(reportedLater)
-    return this.access.inOrder(this.definition.name, claim, (permit) => {
-      permit.begin()
-      return checking.then((body) => this.begin(permit, body))
-    })
-  }
-
-  /** Runs a write of several transactions at one position in the write queue. */
-  readonly inSteps: InSteps = (claim, work) =>
-    this.access.inOrder(this.definition.name, claim, (permit) =>
-      work((body, isIsolated) => this.begin(permit, body, undefined, isIsolated))
-    )
-
-  readonly putRow: RowWriter["putRow"] = (txn, shape, mode, row, ttlMs) => putRow(this, txn, shape, mode, row, ttlMs)
 
   readonly encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
     const { access, definition } = this
@@ -98,9 +61,44 @@ export class TableWriter implements RowWriter {
     return inTime(transaction, checking)
   }
 
-  private begin<A>(permit: WritePermit, body: Body<A>, preparing?: Promise<unknown>, isIsolated?: boolean): Promise<A> {
-    return this.retried(() => this.attempt(permit, body, preparing, isIsolated))
+  readonly write = <A>(claim: Claim, body: Body<A>): Promise<A> => {
+    const { access, definition } = this
+    // Prepare the shape before queueing. The first writes then share one attempt to store the shape, and fail together
+    // if the cluster is down.
+    const preparing = access.shapes.beforeWrite(definition)
+    preparing?.catch(reportedLater)
+    // New serial ids claim a range of keys. Such a write leaves the queue to wait, or it would hold up all those keys.
+    if (typeof claim === "object" && "start" in claim)
+      return this.retried(() =>
+        access.inOrder(definition.name, claim, (permit) => this.transact(permit, body, preparing))
+      )
+    return access.inOrder(definition.name, claim, (permit) =>
+      this.retried(() => this.transact(permit, body, preparing))
+    )
   }
+
+  readonly update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
+    const { access, definition } = this
+    if (definition.groupCommit !== true || access.writes === undefined) return this.write(packed, body)
+    const start = withGroupCommit(access.writes, definition, packed, body, (permit, all) =>
+      this.retried(() => this.transact(permit, all))
+    )
+    return access.inOrder(definition.name, packed, start)
+  }
+
+  readonly writeChecked = <A>(claim: Claim, checking: Promise<Body<A>>): Promise<A> => {
+    checking.catch(reportedLater)
+    return this.access.inOrder(this.definition.name, claim, (permit) => {
+      permit.begin()
+      return checking.then((body) => this.retried(() => this.transact(permit, body)))
+    })
+  }
+
+  /** Runs a write of several transactions at one position in the write queue. */
+  readonly inSteps: InSteps = (claim, work) =>
+    this.access.inOrder(this.definition.name, claim, (permit) =>
+      work((body, isIsolated) => this.retried(() => this.transact(permit, body, undefined, isIsolated)))
+    )
 
   /**
    * Repeats a write that has to wait until a unique index is filled. A write in a transaction of the program does not
@@ -111,19 +109,13 @@ export class TableWriter implements RowWriter {
     return this.isOwn && unfilled && this.definition.unique.length > 0 ? unfilled.retried(run) : run()
   }
 
-  private attempt<A>(
+  /** `preparing` resolves when the collection's shape is stored. It is undefined if there is nothing to wait for. */
+  private transact<A>(
     permit: WritePermit,
     body: Body<A>,
     preparing: Promise<unknown> | undefined = this.access.shapes.beforeWrite(this.definition),
     isIsolated?: boolean
   ): Promise<A> {
-    // The program's callback must never run synchronously within the call. In a transaction, `access.write` already
-    // ensures that.
-    if (preparing === undefined && !this.isOwn) return this.transact(permit, body)
-    return Promise.resolve(preparing).then(() => this.transact(permit, body, isIsolated))
-  }
-
-  private transact<A>(permit: WritePermit, body: Body<A>, isIsolated?: boolean): Promise<A> {
     const { access, definition } = this
     const { shapes } = access
     const run = async (txn: StoreTransaction): Promise<A> => {
@@ -137,7 +129,10 @@ export class TableWriter implements RowWriter {
         throw explainIndexError(error, definition)
       }
     }
-    return access.write(metered(permit, run), isIsolated)
+    const start = () => access.write(metered(permit, run), isIsolated)
+    // The program's callback must never run synchronously within the call. In a transaction, `access.write` already
+    // ensures that.
+    return preparing === undefined && !this.isOwn ? start() : Promise.resolve(preparing).then(start)
   }
 }
 

@@ -1,7 +1,6 @@
 /** The helper functions that all writing methods of a table share. tables/TableWriter.ts implements them. */
 import type { Claim, StoreTransaction } from "@reefkv/client"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import type { PackedRow } from "../rows/PackedRows.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
@@ -12,15 +11,12 @@ export type Body<A> = (txn: StoreTransaction, shape: Shape, store?: RowStore) =>
 /** A "put" keeps what the schema does not know of the stored row, and a "replace" does not. */
 export type Mode = "put" | "replace" | "insert"
 
-export interface RowWriter {
-  /** The last serial id that this table has generated. */
-  lastId?: number
+/** Turns the values of one table into bytes. Code that takes only this part cannot start a write. */
+export interface RowEncoder {
   readonly access: ReadAccess
   readonly definition: AnyCollection
   /** The byte prefix of the collection's row keys. */
   readonly rows: Uint8Array
-  /** True if each write has its own transaction, and false in a transaction of the program. */
-  readonly isOwn: boolean
   /** Encodes an output of the schema. Throws CollectionError. */
   readonly encode: (value: unknown, details: CollectionErrorDetails) => Uint8Array
   /**
@@ -33,6 +29,12 @@ export interface RowWriter {
    * `count` of rows.
    */
   readonly wait: <A>(checking: Promise<A>, count?: number) => Promise<A>
+}
+
+/** Also orders the writes of the table, and gives each one its transaction. */
+export interface RowWriter extends RowEncoder {
+  /** True if each write has its own transaction, and false in a transaction of the program. */
+  readonly isOwn: boolean
   /** Runs `body` after the earlier writes of the claimed keys. */
   readonly write: <A>(claim: Claim, body: Body<A>) => Promise<A>
   /**
@@ -42,15 +44,4 @@ export interface RowWriter {
   readonly update: <A>(packed: Uint8Array, body: Body<A>) => Promise<A>
   /** Works like `write`, but takes its queue position while an asynchronous schema is still validating the values. */
   readonly writeChecked: <A>(claim: Claim, checking: Promise<Body<A>>) => Promise<A>
-  /**
-   * Writes one row, which must already be in the written schema version; see inWrittenForm.ts. The mode "absent" means
-   * that the transaction already knows that the key has no row.
-   */
-  readonly putRow: (
-    txn: RowStore,
-    shape: Shape,
-    mode: Mode | "absent",
-    row: PackedRow,
-    ttlMs: number | undefined
-  ) => Promise<void>
 }

@@ -14,24 +14,36 @@ import type { NewRows } from "./NewRows.ts"
 import type { RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
 
+/** What a table remembers of its serial ids. Only `claimOfNewIds` reads it; the ids themselves come from the store. */
+export interface GeneratedIds {
+  /** The last serial id that the table has generated, or 0. */
+  lastId: number
+}
+
 /** One call of `create` or `createMany`. */
 export interface Creation {
   readonly call: "create" | "createMany"
   readonly writer: RowWriter
+  readonly ids: GeneratedIds
   readonly fresh: boolean | undefined
   readonly ttlMs: number | undefined
   /** The field of the last key part. */
   readonly field: string
 }
 
-export const creationOf = (call: Creation["call"], writer: RowWriter, options: PutOptions | undefined): Creation => {
+export const creationOf = (
+  call: Creation["call"],
+  writer: RowWriter,
+  ids: GeneratedIds,
+  options: PutOptions | undefined
+): Creation => {
   const { keyFields, name: collection } = writer.definition
   const field = keyFields?.at(-1)
   if (field === undefined) {
     const other = call === "create" ? "insert(key, value)" : "insertMany with [key, value] pairs"
     throw errorIn(collection, `${call} needs a collection with keyFields; use ${other}`)
   }
-  return { call, writer, field, ttlMs: ttlOf(collection, options), fresh: freshIn(collection, options) }
+  return { call, writer, ids, field, ttlMs: ttlOf(collection, options), fresh: freshIn(collection, options) }
 }
 
 /**
@@ -57,8 +69,8 @@ export const allKeys: Range = tuplesWith(new Uint8Array())
  * Returns the write queue claim for new serial ids. All new ids will lie in this range, so the call is ordered with
  * other writes of any key that it may generate.
  */
-export const claimOfNewIds = (writer: RowWriter): NewRows => ({
-  start: packKey([(writer.lastId ?? 0) + 1]),
+export const claimOfNewIds = ({ lastId }: GeneratedIds): NewRows => ({
+  start: packKey([lastId + 1]),
   end: allKeys.end,
   created: []
 })

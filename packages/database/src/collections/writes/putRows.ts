@@ -3,26 +3,20 @@
  * body that writes them in a transaction.
  */
 
-import { CollectionError } from "../../errors/errors.ts"
-import { type KeyPart, unpackKey } from "../../format/key.ts"
-import { decodeValue } from "../../format/values.ts"
-import { mayHaveUnknowns } from "../../schemas/unknownFields/quickChecks.ts"
+import type { KeyPart } from "../../format/key.ts"
 import { freshIn } from "../../schemas/unknownFields/rewritten.ts"
-import { orElse } from "../../schemas/values/compare.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { writeMany } from "../rows/writeMany.ts"
-import { findRow, needsPrevious, type RowStore, writeRow } from "../rows/writeRow.ts"
-import type { Shape } from "../shapes/shapes.ts"
-import type { Target } from "../shapes/Target.ts"
 import { collectRows } from "./collectRows.ts"
 import { encodeRows } from "./encodeRows.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
 import { insertRow, insertRows } from "./insertRow.ts"
-import { encodedOver, overwriting, type Putting, type PutValue, putValue } from "./putValue.ts"
+import { putRow, readsRows } from "./putRow.ts"
+import { overwriting, type Putting, type PutValue, putValue } from "./putValue.ts"
 import type { Body, Mode, RowWriter } from "./RowWriter.ts"
-import { expiryIn, ttlOf } from "./rowExpiry.ts"
+import { ttlOf } from "./rowExpiry.ts"
 
 type Key = ReadonlyArray<KeyPart>
 
@@ -70,35 +64,6 @@ const bodyForOne =
     if (areFinal(writer.definition, shape) && !withBase) return put(row, mode)
     return finalRows(writer, txn, shape, [row], mode).then(([final = row]) => put(final, "replace"))
   }
-
-/** See `RowWriter.putRow`. */
-export const putRow = async (
-  writer: RowWriter,
-  txn: RowStore,
-  { target, version }: Shape,
-  mode: Mode | "absent",
-  row: PackedRow,
-  ttlMs: number | undefined
-): Promise<void> => {
-  const { definition, rows } = writer
-  const { name: collection, schema } = definition
-  const { packed } = row
-  const previous = mode !== "absent" && readsRows(mode, target) ? await findRow(txn, collection, packed) : undefined
-  if (mode === "insert" && previous?.isExpired === false) {
-    const key = unpackKey(packed, definition.keyTypes)
-    throw new CollectionError("exists", "there is a row with this key", { collection, key })
-  }
-  const expiresMs = ttlMs === undefined ? Number.POSITIVE_INFINITY : await expiryIn(txn, rows, packed, ttlMs)
-  const alive = mode === "put" && previous?.isExpired === false ? previous : undefined
-  // Ignore decoding errors, because a put may replace a row whose value is damaged.
-  const before = alive && orElse(() => decodeValue(alive.encoded), undefined)
-  const mayKeep = before !== undefined && (alive?.version !== version || mayHaveUnknowns(schema, before))
-  const encoded = mayKeep ? await encodedOver(writer, row, alive) : row.encoded
-  const next = { encoded, expiresMs, version }
-  await writeRow(txn, target, { packed, previous, next, decodedPrevious: before })
-}
-
-const readsRows = (mode: Mode, target: Target): boolean => mode !== "replace" || needsPrevious(target)
 
 export const putMany = async (
   writer: RowWriter,
