@@ -67,8 +67,10 @@ export class PlannedFinder implements RowFinder {
     const planned = planPage(this.input, this.selection.offset + limit).next()
     if (planned.done !== true) return this.rowsByCounts(limit)
     const [plan, page] = [planned.value, this.orderedRows(limit)]
-    const replanner = replannerOf(this.reader, this.input, this.terms, plan)
-    return replanner === undefined ? this.rowsByPlan(plan, page) : this.rowsOnTrial(plan, page, replanner)
+    const replanning = replannerOf(this.reader, this.input, this.terms, plan)
+    if (replanning === undefined) return this.rowsByPlan(plan, page)
+    this.reader.adopt(replanning)
+    return this.rowsOnTrial(plan, page, replanning.replanner)
   }
 
   /**

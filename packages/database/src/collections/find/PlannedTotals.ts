@@ -192,7 +192,10 @@ export class PlannedTotals {
   }
 
   private trialOf(source: Source, choose: (input: PlanInput) => Planning<Source>): Trial | undefined {
-    return replannerOf(this.reader, this.input, this.terms, { source, method: "sort" })?.trial(function* (input) {
+    const replanning = replannerOf(this.reader, this.input, this.terms, { source, method: "sort" })
+    if (replanning === undefined) return undefined
+    this.reader.adopt(replanning)
+    return replanning.replanner.trial(function* (input) {
       return { source: yield* choose(input), method: "sort" }
     })
   }

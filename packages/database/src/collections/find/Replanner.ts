@@ -11,22 +11,44 @@ import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
 import { afterReading, type Plan, type PlanInput, type Planning, secondInputOf } from "./plan.ts"
 import type { Source } from "./Source.ts"
-import type { SourceReader } from "./SourceReader.ts"
+import type { Narrowing, SourceReader } from "./SourceReader.ts"
 import { Trial } from "./Trial.ts"
 
-/** Returns the replanner for the first plan, or undefined if that plan needs no trial. */
+export interface Replanning extends Narrowing {
+  readonly replanner: Replanner
+}
+
+/**
+ * Returns the replanner for the first plan, or undefined if that plan needs no trial. Pass the result to
+ * `reader.adopt` before reading the first source.
+ */
 export const replannerOf = (
   reader: SourceReader,
   input: PlanInput,
   terms: ReadonlyArray<Term>,
   first: Plan
-): Replanner | undefined => {
+): Replanning | undefined => {
   if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
   // Do not switch if the transaction has locked rows that may be newer than their index entries. Another index could
   // lack such a row.
   const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)
-  return second && new Replanner(reader, terms, first, second)
+  if (second === undefined) return undefined
+  const { definition, plans } = reader
+  const replanner = new Replanner(reader, terms, first, second, plans?.addChoice(definition.name))
+  // If another source serves other fields, do not narrow the first source by the key prefix. A narrowed source could
+  // have many concurrent writes, and yet reject too few rows to trigger a switch to a source with fewer writes.
+  const served = fieldsServedBy(reader, first.source)
+  const hasRival = second.sources.some(({ used }) => used.some((field) => !served.includes(field)))
+  if (!hasRival || reader.keyPrefixOf(first.source).length === 0) return { replanner }
+  // A run that follows an invalidation does narrow the first source, and so counts as one that has kept the first plan.
+  if (plans?.invalidation !== undefined) return { replanner, hasKeptFirst: true }
+  return { replanner, unnarrowed: first.source.path }
 }
+
+const fieldsServedBy = (reader: SourceReader, source: Source): ReadonlyArray<unknown> => [
+  ...source.used,
+  ...source.path.keyColumns.slice(0, reader.keyPrefixOf(source).length)
+]
 
 export class Replanner {
   /** The input of the second plan. */
@@ -38,20 +60,18 @@ export class Replanner {
   /** A `find` can ask `allows` several times, but checks its first source only once. */
   private keepsFirst: Promise<boolean> | undefined
 
-  constructor(reader: SourceReader, terms: ReadonlyArray<Term>, first: Plan, input: PlanInput) {
-    const { definition, plans } = reader
+  constructor(
+    reader: SourceReader,
+    terms: ReadonlyArray<Term>,
+    first: Plan,
+    input: PlanInput,
+    choice: PlanChoice | undefined
+  ) {
     this.input = input
     this.reader = reader
     this.terms = terms
     this.first = first
-    this.choice = plans?.addChoice(definition.name)
-    // If another source serves other fields, do not narrow the first source by the key prefix. A narrowed source could
-    // have many concurrent writes, and yet reject too few rows to trigger a switch to a source with fewer writes.
-    const served = this.fieldsServedBy(first.source)
-    const hasRival = input.sources.some(({ used }) => used.some((field) => !served.includes(field)))
-    if (!hasRival || reader.keyPrefixOf(first.source).length === 0) return
-    if (plans?.invalidation === undefined) reader.unnarrowed ??= first.source.path
-    else plans.hasKeptFirst = true
+    this.choice = choice
   }
 
   /**
@@ -98,7 +118,7 @@ export class Replanner {
     const { first, reader } = this
     const row = await reader.peekRow(key)
     if (row === undefined) return false
-    const served = this.fieldsServedBy(first.source)
+    const served = fieldsServedBy(reader, first.source)
     const conditions = [...first.source.conditions.values()].filter(({ field }) => served.includes(field))
     return rowTestOf(reader.shapes, reader.definition, conditions, undefined)?.(row) ?? true
   }
@@ -111,11 +131,7 @@ export class Replanner {
   private isPartOfFirst(plan: Plan): boolean {
     const { source } = plan
     if (source.used.some((_, at) => isFoldedAt(source.path, at)) || this.readsBeyondPage(plan)) return false
-    const served = this.fieldsServedBy(source)
-    return this.fieldsServedBy(this.first.source).every((field) => served.includes(field))
-  }
-
-  private fieldsServedBy(source: Source): ReadonlyArray<unknown> {
-    return [...source.used, ...source.path.keyColumns.slice(0, this.reader.keyPrefixOf(source).length)]
+    const served = fieldsServedBy(this.reader, source)
+    return fieldsServedBy(this.reader, this.first.source).every((field) => served.includes(field))
   }
 }
