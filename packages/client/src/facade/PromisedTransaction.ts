@@ -43,7 +43,8 @@ export class PromisedTransaction implements StoreTransaction {
   }
 
   frozenView(): ReturnType<StoreTransaction["frozenView"]> {
-    return Object.assign(this.viewWith(undefined), { inner: this, isolation: this.isolation })
+    const unrecordedView = () => this.unrecordedView()
+    return Object.assign(this.viewWith(undefined), { inner: this, isolation: this.isolation, unrecordedView })
   }
   unrecordedView(): FrozenView {
     return this.viewWith("snapshot")

@@ -20,7 +20,7 @@ export interface StoreTransaction extends KvTransaction, TransactionOperations {
   /** `awaited` counts the reads of the scan, if a program makes it. */
   scan(options?: TxnScanOptions, awaited?: AwaitedCalls): Scan
   /** Returns a view that sees the writes which the transaction has made so far, but no later writes. */
-  frozenView(): FrozenView & { readonly inner: StoreTransaction; readonly isolation: Isolation }
+  frozenView(): FrozenView & Pick<StoreTransaction, "inner" | "unrecordedView"> & { readonly isolation: Isolation }
   /**
    * Works like `frozenView`, but a serializable transaction does not check these reads at its commit. Use it to validate
    * arguments. If a result or a write depends on such a read, pass the read to `recordRead`.

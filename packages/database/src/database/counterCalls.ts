@@ -22,7 +22,7 @@ export const counterCalls = (services: Services): CounterCalls => {
     },
     total: (key) => total(reader, key),
     expiresIn: async (key) => expiresIn(reader(), key),
-    counters: (options) => listCounters({ shapes, reader }, options),
+    counters: (options) => listCounters({ kind: "readOnly", shapes, reader }, options),
     deleteCounter: (key) => {
       queries.checkOutside("db.deleteCounter")
       return adder.delete(key, callingTransaction())

@@ -8,7 +8,7 @@ import type { IndexFields } from "../collections/definitions/indexEntries.ts"
 import { orderOfRows } from "../collections/lists/ListWrite.ts"
 import { publicTable } from "../collections/tables/publicTables.ts"
 import { TableCalls } from "../collections/tables/TableCalls.ts"
-import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
+import type { DirectAccess } from "../collections/tables/WriteAccess.ts"
 import { watchRows } from "../collections/tables/watchRows.ts"
 import type { KeyPart } from "../format/key.ts"
 import { isQueue, type Queue } from "../queues/definitions/queue.ts"
@@ -19,10 +19,11 @@ import type { TransactionHost } from "./TransactionCalls.ts"
 type Key = ReadonlyArray<KeyPart>
 
 /** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
-export const directAccess = (services: Services, batchShare = 1): WriteAccess => {
+export const directAccess = (services: Services, batchShare = 1): DirectAccess => {
   const { queries, reader, shapes, store, writes } = services
   const inRowOrder = orderOfRows(writes)
   return {
+    kind: "direct",
     batchShare,
     shapes,
     reader,
@@ -43,7 +44,7 @@ export const directAccess = (services: Services, batchShare = 1): WriteAccess =>
 }
 
 /** Returns the method `db.in`. It builds each table once. */
-export const directTables = (host: TransactionHost, access: WriteAccess) => {
+export const directTables = (host: TransactionHost, access: DirectAccess) => {
   const { queries, queues, slowCalls, startExpiry } = host
   const checkCaller = checkOfCaller()
   const tables = new WeakMap<object, object>()

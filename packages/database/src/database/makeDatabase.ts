@@ -76,7 +76,10 @@ const withQueues = (services: Services, processName: string | undefined): Transa
       writeIfChanged: transactionFor("decision"),
       snapshot: (options) => {
         const view = store.snapshot(options)
-        return { in: (rows) => new TableReads({ shapes, reader: () => view }, rows), timestamp: view.timestamp }
+        return {
+          in: (rows) => new TableReads({ kind: "readOnly", shapes, reader: () => view }, rows),
+          timestamp: view.timestamp
+        }
       }
     },
     writes,

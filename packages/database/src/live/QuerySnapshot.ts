@@ -61,13 +61,17 @@ export class QuerySnapshot {
       in: (collection) => {
         if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
-        const table = new TableReads({ shapes, plans, reader: () => reader }, collection, () => listRefusals)
+        const table = new TableReads(
+          { kind: "readOnly", shapes, plans, reader: () => reader },
+          collection,
+          () => listRefusals
+        )
         return Object.assign(publicTable(table, scope), refusals)
       },
       total: async (key) => (await this.counter(partsOf(key))).total,
       expiresIn: async (key) => (await this.counter(partsOf(key))).leftMs,
       counters: (options) =>
-        listCounters({ shapes, reader: () => reader }, options, {
+        listCounters({ kind: "readOnly", shapes, reader: () => reader }, options, {
           onPrefix: (prefix) => dependencies.use(this.feeds.counterRange(prefix)),
           onExpiring: (leftMs) => dependencies.addExpiry(msOf(dependencies.ts) + leftMs)
         }),

@@ -20,7 +20,7 @@ export const copyFrom = async (to: Destination, table: unknown, options: Options
   const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
   // Request the view before this call joins the transaction's queue of calls. A transaction's view waits for all
   // earlier calls, so it would otherwise wait for this call.
-  const viewing = source.access.view?.()
+  const viewing = source.access.kind === "transaction" ? source.access.view() : undefined
   const copy = async (write: Write): Promise<number> =>
     (copyRowsModule.loaded ?? (await copyRowsModule.load())).copyRows(
       { to, source, sourceRange, viewing, options },

@@ -13,7 +13,7 @@ import type { Keyed, RowFinder, RowQuery } from "../queries/Query.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
 import type { Position } from "../reports/FirstRows.ts"
 import type { Term } from "../reports/terms.ts"
-import { isInTransaction, type ReadAccess } from "../rows/ReadAccess.ts"
+import type { ReadAccess } from "../rows/ReadAccess.ts"
 import type { Conditions } from "./conditions.ts"
 import { adviceFor, explainPlan } from "./explain.ts"
 import { emptyFinder, PlannedFinder } from "./PlannedFinder.ts"
@@ -89,7 +89,12 @@ export class FindQuery implements RowQuery {
     if (declared.length === 0) return emptyFinder
     const meter = meterOf(view)
     if (meter !== undefined) meter.advice ??= adviceFor(definition, declared, terms).advice
-    const reader = new SourceReader(access.shapes, definition, view, access.plans)
+    const reader = new SourceReader(
+      access.shapes,
+      definition,
+      view,
+      access.kind === "direct" ? undefined : access.plans
+    )
     const input = this.inputOf(view, await reader.usable(declared), hasTotal)
     return new PlannedFinder(reader, input, terms, selection, after && this.cursors().positionOf(after))
   }
@@ -114,7 +119,7 @@ export class FindQuery implements RowQuery {
 
   private inputOf(view: CountReader, sources: ReadonlyArray<Source>, hasTotal: boolean): PlanInput {
     // A list's `update` reads in a transaction of its own, of which `access` knows nothing.
-    const isTransaction = isInTransaction(this.access) || view.isolation !== undefined
+    const isTransaction = this.access.kind === "transaction" || view.isolation !== undefined
     const mayCount = !isTransaction && view.live === undefined && keyReadsOf(view) !== undefined
     return { sources, hasTotal, hasWhere: this.selection.where !== undefined, mayCount }
   }

@@ -108,7 +108,7 @@ export class ListWrite {
       return this.waitIfAny((view) => scanRows(view, range, undefined))
     }
     const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
-    await access.makeCurrent?.()
+    await (access.kind === "direct" ? access.makeCurrent() : undefined)
     await this.waitIfAny((view) => rowsAt(view, keys))
     if (this.overtaken.size + keys.length > overtakenMax) {
       await this.opening.promise

@@ -9,7 +9,7 @@ import { shown } from "../../format/shown.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { partsOf, storedKey } from "../../store/storedKey.ts"
 import { cursorOf, rangeAfter, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
-import { pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
+import { callOrderOf, pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
 import { listPrototype } from "./listOf.ts"
 import { PageItems } from "./PageItems.ts"
 
@@ -113,6 +113,6 @@ export const listCounters = (access: ReadAccess, options: CounterListOptions = {
       return { rows, cursor: last && cursorOf(scope, packKey(last[0])) }
     }
   }
-  const iterate = () => new PageItems(first(limit), (row) => row, access.calls?.awaited)
+  const iterate = () => new PageItems(first(limit), (row) => row, callOrderOf(access)?.awaited)
   return Object.setPrototypeOf({ ...methods, [Symbol.asyncIterator]: iterate }, listPrototype)
 }

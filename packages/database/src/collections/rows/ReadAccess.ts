@@ -11,32 +11,53 @@ import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
 
 type View = KvSnapshot & { release?(): void }
 
-export interface ReadAccess {
+export type ReadAccess = ReadOnlyReads | DirectReads | TransactionReads
+
+interface Reads {
   readonly shapes: Shapes
   readonly reader: ReadSource
-  /**
-   * Makes `reader` see all acknowledged writes. A write must await this before it decides anything from `reader`.
-   * Undefined in a transaction, which is retried instead.
-   */
-  readonly makeCurrent?: () => Promise<void> | undefined
-  /**
-   * Returns a view with the writes of all earlier calls, and without the writes of later calls. `view` and `calls` are
-   * set only in a transaction.
-   */
-  readonly view?: () => View | Promise<View>
-  readonly calls?: CallOrder
-  /** The order of the program's calls. Set only for the rows of a queue, whose `calls` are a separate order. */
-  readonly programCalls?: CallOrder
-  /** What `find` knows about the previous run. Set only in a transaction or a live query. */
-  readonly plans?: RerunPlans | undefined
-  /** The factor by which the batches of `load` are smaller than usual. The default is 1. */
-  readonly batchShare?: number
-  /** The meter of the whole transaction. */
-  readonly meter?: CallMeter | undefined
 }
 
-/** True for the tables of `tx.in`. The tables of `db.in` start a transaction of their own for each write. */
-export const isInTransaction = (access: ReadAccess): boolean => access.calls !== undefined
+/** The reads of a snapshot, a live query or `db.counters`, which have no writes to consider. */
+interface ReadOnlyReads extends Reads {
+  readonly kind: "readOnly"
+  /** What `find` knows about the previous run of a live query. */
+  readonly plans?: RerunPlans
+}
+
+/** The reads of the tables of `db.in`, which start a transaction of their own for each write. */
+export interface DirectReads extends Reads {
+  readonly kind: "direct"
+  /**
+   * Makes `reader` see all acknowledged writes. A write must await this before it decides anything from `reader`. A
+   * transaction is retried instead.
+   */
+  readonly makeCurrent: () => Promise<void> | undefined
+  /** The factor by which the batches of `load` are smaller than usual. */
+  readonly batchShare: number
+}
+
+/** The reads of the tables of `tx.in`. */
+export interface TransactionReads extends Reads {
+  readonly kind: "transaction"
+  /** Returns a view with the writes of all earlier calls, and without the writes of later calls. */
+  readonly view: () => View | Promise<View>
+  readonly calls: CallOrder
+  /** The order of the program's calls. Set only for the rows of a queue, whose `calls` are a separate order. */
+  readonly programCalls?: CallOrder
+  /** What `find` knows about the previous run. */
+  readonly plans: RerunPlans | undefined
+  /** The meter of the whole transaction. */
+  readonly meter: CallMeter | undefined
+}
+
+/** Returns the order of the transaction's calls, or undefined outside a transaction. */
+export const callOrderOf = (access: ReadAccess): CallOrder | undefined =>
+  access.kind === "transaction" ? access.calls : undefined
+
+/** Returns the meter of the transaction, or else that of the call which is starting. */
+export const meterFor = (access: ReadAccess): CallMeter | undefined =>
+  (access.kind === "transaction" ? access.meter : undefined) ?? startingMeter()
 
 /** The property by which a table gives its stored rows to `copyFrom`. */
 export const copySource: unique symbol = Symbol("copySource")
@@ -51,8 +72,8 @@ export const sourceOf = (table: object & { readonly [copySource]?: () => CopySou
   table[copySource]?.()
 
 export const readInView = async <A>(access: ReadAccess, read: (view: KvSnapshot) => Promise<A>): Promise<A> => {
-  const meter = access.meter ?? startingMeter()
-  const view: View = access.view === undefined ? access.reader() : await access.view()
+  const meter = meterFor(access)
+  const view: View = access.kind === "transaction" ? await access.view() : access.reader()
   attachMeter(view, meter)
   try {
     return await read(view)
@@ -71,8 +92,8 @@ export const pagesInView = async function* <Item>(
   limit: number,
   onAll: () => void
 ): AsyncGenerator<ReadonlyArray<Item>> {
-  const meter = access.meter ?? startingMeter()
-  const view: View = access.view === undefined ? access.reader() : await access.view()
+  const meter = meterFor(access)
+  const view: View = access.kind === "transaction" ? await access.view() : access.reader()
   attachMeter(view, meter)
   let hold: { release(): void } | undefined
   try {

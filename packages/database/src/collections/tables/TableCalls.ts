@@ -104,10 +104,7 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
 
   copyFrom(source: unknown, options?: Parameters<typeof copyFrom>[2]): Promise<number> {
     const { access, definition, inSteps, isOwn } = this.#writer
-    return copyFrom(
-      { definition, shapes: access.shapes, isOwn, makeCurrent: access.makeCurrent, inOrder: inSteps },
-      source,
-      options
-    )
+    const makeCurrent = access.kind === "direct" ? access.makeCurrent : undefined
+    return copyFrom({ definition, shapes: access.shapes, isOwn, makeCurrent, inOrder: inSteps }, source, options)
   }
 }

@@ -1,7 +1,6 @@
 /** The methods of a table that only read. contract/Table.ts documents them. */
 import type { KvSnapshot } from "@reefkv/client"
 import { checkOptions, yieldToEventLoop } from "@reefkv/client"
-import { startingMeter } from "../../calls/CallMeter.ts"
 import { type KeyPart, unpackKey } from "../../format/key.ts"
 import { decodeRow, join, sharedRowsOf } from "../../format/layout.ts"
 import { msOf } from "../../format/timestamps.ts"
@@ -29,7 +28,7 @@ import { queryByKeys } from "../queries/queryByKeys.ts"
 import { searchOne } from "../queries/searchIndex.ts"
 import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { joinRows } from "../reports/joinRows.ts"
-import { type CopySource, copySource, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
+import { type CopySource, callOrderOf, copySource, meterFor, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 import { returnedValue } from "../rows/returnedValue.ts"
 
 type Key = ReadonlyArray<KeyPart>
@@ -59,10 +58,11 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
   async get(...args: ReadonlyArray<unknown>): Promise<O | undefined> {
     const access = this.#access
     const definition = this.#definition
-    const { calls, reader, shapes } = access
+    const { reader, shapes } = access
+    const calls = callOrderOf(access)
     const packed = rowKey(this.#rows, definition, keyIn(args))
     if (calls?.hasEarlier === true) return this.#getInView(packed)
-    const meter = access.meter ?? startingMeter()
+    const meter = meterFor(access)
     const checking = shapes.check(definition)
     if (checking !== undefined) {
       if (calls !== undefined) return this.#getInView(packed, checking)

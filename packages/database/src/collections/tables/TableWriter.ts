@@ -18,7 +18,6 @@ import { encoded, inTime } from "../../schemas/validation/validated.ts"
 import { checkKeyFields } from "../definitions/keyFields.ts"
 import type { InSteps } from "../lists/changeList.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
-import { isInTransaction } from "../rows/ReadAccess.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
 import type { Body, RowWriter } from "../writes/RowWriter.ts"
 import { withGroupCommit } from "./groupCommit.ts"
@@ -35,7 +34,7 @@ export class TableWriter implements RowWriter {
     this.access = access
     this.definition = definition
     this.rows = sharedRowsOf(definition.name)
-    this.isOwn = !isInTransaction(access)
+    this.isOwn = access.kind === "direct"
   }
 
   readonly encode = (value: unknown, details: CollectionErrorDetails): Uint8Array => {
@@ -47,8 +46,8 @@ export class TableWriter implements RowWriter {
   }
 
   readonly withSchema = <A>(work: () => A): A => {
-    const { calls } = this.access
-    return calls === undefined || isUnchecked(this.definition.schema) ? work() : calls.asPart(work)
+    const { access, definition } = this
+    return access.kind === "direct" || isUnchecked(definition.schema) ? work() : access.calls.asPart(work)
   }
 
   readonly wait = <A>(checking: Promise<A>, count = 1): Promise<A> => {
@@ -79,7 +78,7 @@ export class TableWriter implements RowWriter {
 
   readonly update = <A>(packed: Uint8Array, body: Body<A>): Promise<A> => {
     const { access, definition } = this
-    if (definition.groupCommit !== true || access.writes === undefined) return this.write(packed, body)
+    if (definition.groupCommit !== true || access.kind === "transaction") return this.write(packed, body)
     const start = withGroupCommit(access.writes, definition, packed, body, (permit, all) =>
       this.retried(() => this.transact(permit, all))
     )

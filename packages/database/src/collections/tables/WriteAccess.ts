@@ -1,11 +1,21 @@
 /** How a table writes: in new transactions of the database, or in the open transaction of the program. */
 import type { Space, Start, StoreTransaction, WriteQueue } from "@reefkv/client"
 import type { RowClaim } from "../lists/ListWrite.ts"
-import type { ReadAccess } from "../rows/ReadAccess.ts"
+import type { DirectReads, TransactionReads } from "../rows/ReadAccess.ts"
 
-export interface WriteAccess extends ReadAccess {
-  /** The database's write queue. Undefined in a transaction. */
-  readonly writes?: WriteQueue
+export type WriteAccess = DirectAccess | TransactionAccess
+
+export interface DirectAccess extends DirectReads, Writes {
+  /** The database's write queue. */
+  readonly writes: WriteQueue
+}
+
+export interface TransactionAccess extends TransactionReads, Writes {
+  /** Makes sure that the transaction is decided on current data, even if it finds nothing to write. */
+  readonly intendWrite: () => void
+}
+
+interface Writes {
   /**
    * Runs `body` in the open transaction, or else in a new transaction. That has snapshot isolation, or with
    * `isIsolated` the isolation of the program's transactions.

@@ -1,7 +1,7 @@
 /** The helper functions that all writing methods of a table share. tables/TableWriter.ts implements them. */
 import type { Claim, StoreTransaction } from "@reefkv/client"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import type { ReadAccess } from "../rows/ReadAccess.ts"
+import type { DirectReads, TransactionReads } from "../rows/ReadAccess.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
 
@@ -13,7 +13,7 @@ export type Mode = "put" | "replace" | "insert"
 
 /** Turns the values of one table into bytes. Code that takes only this part cannot start a write. */
 export interface RowEncoder {
-  readonly access: ReadAccess
+  readonly access: DirectReads | TransactionReads
   readonly definition: AnyCollection
   /** The byte prefix of the collection's row keys. */
   readonly rows: Uint8Array

@@ -195,7 +195,7 @@ const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions,
     for await (const page of pages) {
       const meant = page.filter((found) => isMeant(...found)).map(([key]) => key)
       const keys = await committedIn(
-        new TableReads({ shapes, reader: () => atStart }, messages),
+        new TableReads({ kind: "readOnly", shapes, reader: () => atStart }, messages),
         began,
         meant,
         snapshot().in(messages)

@@ -145,7 +145,10 @@ const nameBytesMax = 512
  * Returns the call order of the transaction to which a table belongs. Returns undefined if the program has wrapped the
  * table.
  */
-export const callsOf = (table: object): CallOrder | undefined => sourceOf(table)?.access.programCalls
+export const callsOf = (table: object): CallOrder | undefined => {
+  const access = sourceOf(table)?.access
+  return access?.kind === "transaction" ? access.programCalls : undefined
+}
 
 /** Validates a value of the program, and returns the form that a message or a schedule stores. */
 export const storedValue = async (
