@@ -205,8 +205,7 @@ const folderRules = [
     ["port"],
     ["events", "monitoring"],
     ["store", "pd", "dashboard"],
-    ["group"],
-    ["parts"]
+    ["group"]
   ]),
   ...folders("backup", "packages/backup/src", [
     ["archive"],
