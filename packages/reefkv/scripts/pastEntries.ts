@@ -4,11 +4,14 @@
  */
 import { readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import type { BunPlugin } from "bun"
 
 export interface Definition {
   readonly path: string
   /** The name that the file exports, or `*` for the whole module. */
   readonly name: string
+  /** Set if the entry itself defines the name. A bundler must then resolve it, because it can have a variant for browsers. */
+  readonly specifier?: string
 }
 
 const forwarding = /^export (?:type )?(?:\{([^}]*)\}|\* as (\w+)) from "([^"]+)"/gm
@@ -38,7 +41,7 @@ export const definitionOf = (importer: string, specifier: string, name: string):
   const entry = Bun.resolveSync(specifier, dirname(importer))
   const forwarded = entries.get(entry) ?? forwardedBy(entry)
   entries.set(entry, forwarded)
-  return forwarded.get(name) ?? { path: entry, name }
+  return forwarded.get(name) ?? { path: entry, name, specifier }
 }
 
 /** The files that define the names which `source` imports from other packages. */
@@ -48,12 +51,26 @@ export const importedFiles = (importer: string, source: string): ReadonlyArray<s
   )
 
 /** Rewrites the imports from other packages. Each line keeps its number, so source maps stay right. */
-export const pastEntries = (importer: string, source: string, specifierOf: (path: string) => string): string =>
+export const pastEntries = (
+  importer: string,
+  source: string,
+  specifierOf = (defined: Definition): string => defined.specifier ?? defined.path
+): string =>
   source.replace(ofPackage, (all: string, word: string, allTypes: string | undefined, list: string, from: string) => {
     const statements = specifiersOf(list).map(({ local, name, type }) => {
       const defined = definitionOf(importer, from, name)
       const clause = defined.name === "*" ? `* as ${local}` : `{ ${defined.name} as ${local} }`
-      return `${word} ${allTypes ?? type}${clause} from ${JSON.stringify(specifierOf(defined.path))};`
+      return `${word} ${allTypes ?? type}${clause} from ${JSON.stringify(specifierOf(defined))};`
     })
     return statements.join(" ") + all.replace(/[^\n]/g, "")
   })
+
+/** Lets a bundler see only the files that are used. Otherwise it would also resolve, and maybe load, the rest of each package. */
+export const withoutEntries: BunPlugin = {
+  name: "without entries",
+  setup: (build) => {
+    build.onLoad({ filter: /[\\/](packages|apps|tests)[\\/][\w-]+[\\/]src[\\/].*\.tsx?$/ }, ({ loader, path }) =>
+      path.includes("node_modules") ? undefined : { contents: pastEntries(path, readFileSync(path, "utf8")), loader }
+    )
+  }
+}
