@@ -27,14 +27,15 @@ const parts = {
   server: ["base/disk", "core", "engine", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server/config", "storage", "wire"],
   embedded: ["base/disk", "client", "client/facade", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "rpc/grpc", "scheduler", "storage", "wire"],
   "database/format": ["wire"],
-  database: ["client", "client/facade", "database/format", "wire"],
-  sql: ["base/disk", "client", "client/facade", "database", "database/format", "engine"],
+  "database/inspect": ["database/format", "wire"],
+  database: ["client", "client/facade", "database/format", "database/inspect", "wire"],
+  sql: ["base/disk", "client", "client/facade", "database", "database/format", "database/inspect", "engine"],
   "backup/archive": ["base/disk", "wire"],
   backup: ["backup/archive", "base/checksum", "base/disk", "client", "client/facade", "embedded", "wire"],
-  node: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "embedded", "engine", "engine-sqlite", "rpc/grpc", "scheduler", "scheduler/group/GroupLinks.ts", "server", "server/config", "storage", "wire"],
+  node: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "engine-sqlite", "rpc/grpc", "scheduler", "scheduler/group/GroupLinks.ts", "server", "server/config", "storage", "wire"],
   sim: ["client", "core", "engine", "engine-memory", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server", "storage", "wire"],
-  ctl: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "embedded", "engine", "node", "rpc/grpc", "server/config", "sql", "storage", "wire"],
-  reefkv: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core/raftstore/contract/StoreConfig.ts", "ctl", "database", "database/format", "embedded", "engine", "engine-sqlite", "node", "server/config/decode.ts", "server/events/eventLine.ts", "sim", "sql", "wire"]
+  ctl: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "node", "rpc/grpc", "server/config", "sql", "storage", "wire"],
+  reefkv: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core/raftstore/contract/StoreConfig.ts", "ctl", "database", "database/format", "database/inspect", "embedded", "engine", "engine-sqlite", "node", "server/config/decode.ts", "server/events/eventLine.ts", "sim", "sql", "wire"]
 }
 
 /** The pattern for the files of a part. The entries of a package belong to no part, because they export from all. */
@@ -75,7 +76,7 @@ const folders = (name, parent, rows) =>
 const folderRules = [
   ...folders("database", "packages/database/src", [
     ["format"],
-    ["errors"],
+    ["errors", "inspect"],
     ["time", "events"],
     ["calls"],
     ["store"],

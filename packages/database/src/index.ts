@@ -123,47 +123,7 @@ export {
 export { refuseOldNode, whyNodeIsTooOld } from "./errors/oldNode.ts"
 export type { BackupStatus } from "./events/BackupStatus.ts"
 export { type DatabaseEvent, guarded, listenerOf, makeWarn, type OnEvent, print } from "./events/events.ts"
-export {
-  type Backfill,
-  type CollectionInfo,
-  collectionNamed,
-  countersName,
-  findNames,
-  findShape,
-  findShapes,
-  indexNamed,
-  isQueue,
-  listBackfills,
-  listCollections,
-  type Relations,
-  readsAtOnce
-} from "./format/browse/collections.ts"
-export { type Count, countMax } from "./format/browse/counts.ts"
-export { countExpired, expiredCountMax } from "./format/browse/expired.ts"
-export { cellsOf, jsonOf, timeText, valueText } from "./format/browse/forPeople.ts"
-export type { QueueFailures } from "./format/browse/queueFailures.ts"
-export { overviewOfQueues, type QueueOverview, queueNames } from "./format/browse/queueStatus.ts"
-export {
-  backlogOf,
-  backlogOfGroup,
-  checkQueue,
-  deadLetterAt,
-  deadLettersWith,
-  hasDeadLetters,
-  messageAt,
-  messagesIn,
-  queueSummary,
-  statusOfQueue
-} from "./format/browse/queues.ts"
-export type { Reads } from "./format/browse/ranges.ts"
-export { browseRows, rowAt, rowsIn } from "./format/browse/rows.ts"
-export { sourceInFull, sourceLine } from "./format/browse/sourceText.ts"
-export type { StoredMessage } from "./format/browse/storedMessage.ts"
-export { type StoredRow, unlessForeign } from "./format/browse/storedRow.ts"
 export { kindOf, valueLimits } from "./format/Copier.ts"
-export { compareIndexes } from "./format/check/compareIndexes.ts"
-export type { IndexFault, IndexReport } from "./format/check/IndexReport.ts"
-export { Suspects } from "./format/check/Suspects.ts"
 export { withFoldGuard, withoutFoldGuard } from "./format/foldsInShape.ts"
 export { lacksField } from "./format/gaps.ts"
 export { storedEntriesOf } from "./format/indexEntries.ts"
@@ -205,6 +165,46 @@ export { whyUnknownShape } from "./format/shapeVersion.ts"
 export { describeKey, shown, shownPath, textOf } from "./format/shown.ts"
 export { msOf } from "./format/timestamps.ts"
 export { copyOf, decodeValue, encodeValue } from "./format/values.ts"
+export {
+  type Backfill,
+  type CollectionInfo,
+  collectionNamed,
+  countersName,
+  findNames,
+  findShape,
+  findShapes,
+  indexNamed,
+  isQueue,
+  listBackfills,
+  listCollections,
+  type Relations,
+  readsAtOnce
+} from "./inspect/browse/collections.ts"
+export { type Count, countMax } from "./inspect/browse/counts.ts"
+export { countExpired, expiredCountMax } from "./inspect/browse/expired.ts"
+export { cellsOf, jsonOf, timeText, valueText } from "./inspect/browse/forPeople.ts"
+export type { QueueFailures } from "./inspect/browse/queueFailures.ts"
+export { overviewOfQueues, type QueueOverview, queueNames } from "./inspect/browse/queueStatus.ts"
+export {
+  backlogOf,
+  backlogOfGroup,
+  checkQueue,
+  deadLetterAt,
+  deadLettersWith,
+  hasDeadLetters,
+  messageAt,
+  messagesIn,
+  queueSummary,
+  statusOfQueue
+} from "./inspect/browse/queues.ts"
+export type { Reads } from "./inspect/browse/ranges.ts"
+export { browseRows, rowAt, rowsIn } from "./inspect/browse/rows.ts"
+export { sourceInFull, sourceLine } from "./inspect/browse/sourceText.ts"
+export type { StoredMessage } from "./inspect/browse/storedMessage.ts"
+export { type StoredRow, unlessForeign } from "./inspect/browse/storedRow.ts"
+export { compareIndexes } from "./inspect/check/compareIndexes.ts"
+export type { IndexFault, IndexReport } from "./inspect/check/IndexReport.ts"
+export { Suspects } from "./inspect/check/Suspects.ts"
 export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
 export { isTransient } from "./live/isTransient.ts"
 export type { LiveOptions } from "./live/LiveOptions.ts"

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { Effect, Stream } from "effect"
 import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
 import { changeQueue } from "../../../node/src/index.ts"
-import { overviewOfQueues } from "../../src/format/browse/queueStatus.ts"
+import { overviewOfQueues } from "../../src/inspect/browse/queueStatus.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"

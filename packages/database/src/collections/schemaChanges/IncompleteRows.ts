@@ -1,8 +1,8 @@
 /** Collects the rows without a required field, for the result of `checkIndexes`. */
 
 import { compareBytes } from "@reefkv/wire"
-import type { IndexReport } from "../../format/check/IndexReport.ts"
 import { type KeyPart, unpackKey } from "../../format/key.ts"
+import type { IndexReport } from "../../inspect/check/IndexReport.ts"
 import { lacksAnyOf, requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 

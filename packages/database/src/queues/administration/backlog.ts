@@ -6,8 +6,6 @@ import { afterPart } from "../../calls/rowsChanged.ts"
 import type { TableReader } from "../../collections/contract/Table.ts"
 import { TableReads } from "../../collections/tables/TableReads.ts"
 import { errorIn } from "../../errors/errors.ts"
-import { GroupSearch } from "../../format/browse/GroupSearch.ts"
-import { queueKeyIn } from "../../format/browse/storedMessage.ts"
 import { dueMsOf, queueMsOf } from "../../format/lanes.ts"
 import {
   attemptsOf,
@@ -22,6 +20,8 @@ import {
 import { shown } from "../../format/shown.ts"
 import { msOf } from "../../format/timestamps.ts"
 import { encodeValue } from "../../format/values.ts"
+import { GroupSearch } from "../../inspect/browse/GroupSearch.ts"
+import { queueKeyIn } from "../../inspect/browse/storedMessage.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { checkName, listedValue, type Messages, messagesOf, type Queue } from "../definitions/queue.ts"
 import { findById, type InOrder, isDate } from "../sending/send.ts"

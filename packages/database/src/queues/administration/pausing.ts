@@ -10,7 +10,6 @@
  */
 
 import type { Table, TableReader } from "../../collections/contract/Table.ts"
-import { findFailures } from "../../format/browse/queueFailures.ts"
 import { queueMsOf } from "../../format/lanes.ts"
 import {
   allSlots,
@@ -23,6 +22,7 @@ import {
   type Slot
 } from "../../format/messages.ts"
 import { msOf } from "../../format/timestamps.ts"
+import { findFailures } from "../../inspect/browse/queueFailures.ts"
 import type { Messages } from "../definitions/queue.ts"
 import type { InOrder } from "../sending/send.ts"
 import { clockOffsetOf } from "../stored/clockOffsetOf.ts"

@@ -3,7 +3,7 @@
  * share it with `ctl` and the dashboard.
  */
 import type { KvSnapshot } from "@reefkv/client"
-import type { ReadPlan } from "../../format/browse/ReadPlan.ts"
+import type { ReadPlan } from "../../inspect/browse/ReadPlan.ts"
 
 export const readPlan = async <A>(snapshot: KvSnapshot, plan: ReadPlan<A>): Promise<A> => {
   for (let step = plan.next(); ; step = plan.next()) {

@@ -4,10 +4,10 @@ import { Stream } from "effect"
 import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
-import { listCollections } from "../../../src/format/browse/collections.ts"
-import { rowsIn } from "../../../src/format/browse/rows.ts"
 import { entryStart } from "../../../src/format/indexEntries.ts"
 import { indexNameOf } from "../../../src/format/indexPaths.ts"
+import { listCollections } from "../../../src/inspect/browse/collections.ts"
+import { rowsIn } from "../../../src/inspect/browse/rows.ts"
 
 let world: VirtualStore
 let db: Database

@@ -5,9 +5,9 @@ import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type DatabaseEvent, unchecked } from "../../../../reefkv/src/index.ts"
 import { readShape } from "../../../src/collections/shapes/storedShape.ts"
-import { listCollections } from "../../../src/format/browse/collections.ts"
-import { rowsIn } from "../../../src/format/browse/rows.ts"
 import { entryStart } from "../../../src/format/indexEntries.ts"
+import { listCollections } from "../../../src/inspect/browse/collections.ts"
+import { rowsIn } from "../../../src/inspect/browse/rows.ts"
 
 let world: VirtualStore
 let db: Database

@@ -1,8 +1,8 @@
 /** Decodes the messages of queues. A corrupt message is still listed, with the information that its key provides. */
 import { compareBytes, hex } from "@reefkv/wire"
-import { packKey, problemOf, unpackKey } from "../key.ts"
-import { dueMsOf } from "../lanes.ts"
-import { decodeRow, join, rowsOf } from "../layout.ts"
+import { packKey, problemOf, unpackKey } from "../../format/key.ts"
+import { dueMsOf } from "../../format/lanes.ts"
+import { decodeRow, join, rowsOf } from "../../format/layout.ts"
 import {
   attemptsOf,
   type Message,
@@ -12,9 +12,9 @@ import {
   type Serial,
   serialOf,
   stateOf
-} from "../messages.ts"
-import { msOf } from "../timestamps.ts"
-import { decodeValue } from "../values.ts"
+} from "../../format/messages.ts"
+import { msOf } from "../../format/timestamps.ts"
+import { decodeValue } from "../../format/values.ts"
 import { packedIdStart, unlessForeign } from "./storedRow.ts"
 
 export interface StoredMessage {

@@ -5,9 +5,9 @@
  */
 import { invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect } from "effect"
-import { type KeyPart, packKey, problemOf } from "../key.ts"
-import { join, type Range, tuplesWith } from "../layout.ts"
-import { shown } from "../shown.ts"
+import { type KeyPart, packKey, problemOf } from "../../format/key.ts"
+import { join, type Range, tuplesWith } from "../../format/layout.ts"
+import { shown } from "../../format/shown.ts"
 import { parsePart } from "./forPeople.ts"
 
 export interface Typed {

@@ -6,10 +6,10 @@
  * The lanes are searched first, so that a purge deletes a blocking message only after the messages that wait behind it.
  */
 import { nextKey } from "@reefkv/wire"
-import { packKey } from "../key.ts"
-import { laneOf, lanesEnd, priorityMax } from "../lanes.ts"
-import { join, type Range, rowsOf, tuplesWith } from "../layout.ts"
-import { queueKeys, serialOf } from "../messages.ts"
+import { packKey } from "../../format/key.ts"
+import { laneOf, lanesEnd, priorityMax } from "../../format/lanes.ts"
+import { join, type Range, rowsOf, tuplesWith } from "../../format/layout.ts"
+import { queueKeys, serialOf } from "../../format/messages.ts"
 import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
 import { queueKeyIn, type StoredMessage, storedMessage } from "./storedMessage.ts"
 

@@ -6,8 +6,8 @@
 import type { KvError } from "@reefkv/wire"
 import { compareBytes, hex, nextKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { counterExpiryKey } from "../layout.ts"
-import { decodeValue } from "../values.ts"
+import { counterExpiryKey } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import type { Reads } from "./ranges.ts"
 import { type StoredRow, unlessForeign } from "./storedRow.ts"
 

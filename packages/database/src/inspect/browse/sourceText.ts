@@ -3,7 +3,7 @@
  * on every runtime.
  */
 import { hex, isBytes } from "@reefkv/wire"
-import { kindOf } from "../Copier.ts"
+import { kindOf } from "../../format/Copier.ts"
 
 export interface SourceText {
   readonly text: string

@@ -1,5 +1,5 @@
 /** The result of comparing the indexes of a collection with its rows. */
-import type { KeyPart } from "../key.ts"
+import type { KeyPart } from "../../format/key.ts"
 
 /** A difference between a row and an index. */
 export interface IndexFault {

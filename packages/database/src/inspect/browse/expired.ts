@@ -1,8 +1,8 @@
 /** Counts the expiries that are due, which a program with the database open has still to process. */
 import type { KvError } from "@reefkv/wire"
 import { Effect } from "effect"
-import { countersDueBetween, expiriesBetween } from "../layout.ts"
-import { msOf } from "../timestamps.ts"
+import { countersDueBetween, expiriesBetween } from "../../format/layout.ts"
+import { msOf } from "../../format/timestamps.ts"
 import { countKeys } from "./counts.ts"
 import type { Reads } from "./ranges.ts"
 

@@ -2,11 +2,11 @@
  * Finds the groups that are blocked because `keepOrder` makes them wait for an earlier message. It scans the hold rows,
  * which name the blocking messages, so its cost does not depend on the number of other messages.
  */
-import { packKey } from "../key.ts"
-import { laneStep, priorityStep } from "../lanes.ts"
-import { decodeRow, join, rowsOf } from "../layout.ts"
-import { queueKeys } from "../messages.ts"
-import { decodeValue } from "../values.ts"
+import { packKey } from "../../format/key.ts"
+import { laneStep, priorityStep } from "../../format/lanes.ts"
+import { decodeRow, join, rowsOf } from "../../format/layout.ts"
+import { queueKeys } from "../../format/messages.ts"
+import { decodeValue } from "../../format/values.ts"
 import type { Count } from "./counts.ts"
 import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
 import { asSerial, queueKeyIn, storedMessage } from "./storedMessage.ts"

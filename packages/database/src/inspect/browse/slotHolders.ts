@@ -4,9 +4,9 @@
  */
 import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { packKey } from "../key.ts"
-import { join, rowsOf } from "../layout.ts"
-import { allSlots, generatedId, groupOfSlot, longRunMs } from "../messages.ts"
+import { packKey } from "../../format/key.ts"
+import { join, rowsOf } from "../../format/layout.ts"
+import { allSlots, generatedId, groupOfSlot, longRunMs } from "../../format/messages.ts"
 import { countMax } from "./counts.ts"
 import type { Reads } from "./ranges.ts"
 import { asSerial, fieldsIn, queueKeyIn, startIn } from "./storedMessage.ts"

@@ -5,9 +5,9 @@
  */
 import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { packKey } from "../key.ts"
-import { isInLane, laneStep, lanesEnd, queueMsOf } from "../lanes.ts"
-import { join, rowsOf } from "../layout.ts"
+import { packKey } from "../../format/key.ts"
+import { isInLane, laneStep, lanesEnd, queueMsOf } from "../../format/lanes.ts"
+import { join, rowsOf } from "../../format/layout.ts"
 import { rangeOfState } from "./counts.ts"
 import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
 import { queueKeyIn, storedMessage } from "./storedMessage.ts"

@@ -4,15 +4,25 @@
  * one of the two transactions conflicts and is retried.
  */
 import { equalBytes, startsWith } from "@reefkv/wire"
+import { addConstant, type DefaultedField, lacksField } from "../../format/gaps.ts"
+import { type Index, newEntriesOf, storedEntriesOf } from "../../format/indexEntries.ts"
+import { fieldsOfIndex, plainNameOf } from "../../format/indexPaths.ts"
+import { unpackKey } from "../../format/key.ts"
+import {
+  decodeRow,
+  expiryKey,
+  gapsOf,
+  indexOf,
+  join,
+  keyBytesMax,
+  type Range,
+  type Row,
+  rowsOf
+} from "../../format/layout.ts"
+import { isLiteralInShape, withoutGuards } from "../../format/pathsInShape.ts"
+import { whyUnknownShape } from "../../format/shapeVersion.ts"
+import { decodeValue } from "../../format/values.ts"
 import { unlessForeign } from "../browse/storedRow.ts"
-import { addConstant, type DefaultedField, lacksField } from "../gaps.ts"
-import { type Index, newEntriesOf, storedEntriesOf } from "../indexEntries.ts"
-import { fieldsOfIndex, plainNameOf } from "../indexPaths.ts"
-import { unpackKey } from "../key.ts"
-import { decodeRow, expiryKey, gapsOf, indexOf, join, keyBytesMax, type Range, type Row, rowsOf } from "../layout.ts"
-import { isLiteralInShape, withoutGuards } from "../pathsInShape.ts"
-import { whyUnknownShape } from "../shapeVersion.ts"
-import { decodeValue } from "../values.ts"
 import type { IndexFault } from "./IndexReport.ts"
 
 export type Pair = readonly [key: Uint8Array, value: Uint8Array]

@@ -2,11 +2,18 @@
 
 import { invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
-import { type KeyPart, packKey } from "../key.ts"
-import { queueMsOf } from "../lanes.ts"
-import { join, keyBytesMax, rowsOf, tuplesWith } from "../layout.ts"
-import { allSchedules, generatedId, type MessageState, queueKeys, type Serial, scheduleNameOf } from "../messages.ts"
-import { shown, textOf } from "../shown.ts"
+import { type KeyPart, packKey } from "../../format/key.ts"
+import { queueMsOf } from "../../format/lanes.ts"
+import { join, keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"
+import {
+  allSchedules,
+  generatedId,
+  type MessageState,
+  queueKeys,
+  type Serial,
+  scheduleNameOf
+} from "../../format/messages.ts"
+import { shown, textOf } from "../../format/shown.ts"
 import { collectionNamed, isQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
 import { GroupSearch } from "./GroupSearch.ts"

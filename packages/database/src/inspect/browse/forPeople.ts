@@ -1,8 +1,8 @@
 /** Keys and values of rows as text and as JSON. */
 import { inspect } from "node:util"
 import { hex, isBytes } from "@reefkv/wire"
-import { kindOf } from "../Copier.ts"
-import type { KeyPart } from "../key.ts"
+import { kindOf } from "../../format/Copier.ts"
+import type { KeyPart } from "../../format/key.ts"
 
 /** The length at which `valueText` truncates. JSON output is never truncated. */
 const charsMax = 2_000

@@ -2,7 +2,7 @@
 
 import { compareBytes, invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { join, keyBytesMax, type Range, restOf, tuplesWith } from "../layout.ts"
+import { join, keyBytesMax, type Range, restOf, tuplesWith } from "../../format/layout.ts"
 import type { Meaning } from "./typedInput.ts"
 
 /** The reads of a snapshot or a transaction of `@reefkv/client`. */

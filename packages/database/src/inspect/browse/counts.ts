@@ -1,9 +1,9 @@
 /** Counts rows and messages up to a limit. The store keeps no counts, so counting requires a scan. */
 import type { KvError } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { packKey } from "../key.ts"
-import { join, type Range, rowsOf, tuplesWith } from "../layout.ts"
-import type { MessageState } from "../messages.ts"
+import { packKey } from "../../format/key.ts"
+import { join, type Range, rowsOf, tuplesWith } from "../../format/layout.ts"
+import type { MessageState } from "../../format/messages.ts"
 import type { Reads } from "./ranges.ts"
 import { storedMessage } from "./storedMessage.ts"
 

@@ -1,7 +1,7 @@
 /** A set of key ranges whose stored keys may be lost or wrong. All keys outside these ranges are known to be right. */
 
 import { compareBytes, compareEnds, firstNotBelow, keyInRange, rangesOverlap } from "@reefkv/wire"
-import type { Range } from "../layout.ts"
+import type { Range } from "../../format/layout.ts"
 
 export class Suspects {
   /** The ranges, sorted by start. No range lies inside another, so their ends are sorted too. */

@@ -9,8 +9,8 @@ import {
   rowsOf,
   shapeKey,
   tuplesWith
-} from "../layout.ts"
-import { msOf } from "../timestamps.ts"
+} from "../../format/layout.ts"
+import { msOf } from "../../format/timestamps.ts"
 import type { IndexFault, IndexReport } from "./IndexReport.ts"
 import { type CheckTransaction, PageCheck, type Pair } from "./PageCheck.ts"
 import type { Suspects } from "./Suspects.ts"

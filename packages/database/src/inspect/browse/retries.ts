@@ -7,7 +7,7 @@
  * - Both ends of the waiting messages, because a due retry joins either the end of a backlog or the front of its lane.
  */
 import { nextKey } from "@reefkv/wire"
-import type { Range } from "../layout.ts"
+import type { Range } from "../../format/layout.ts"
 import { type Count, rangeOfState } from "./counts.ts"
 import type { ReadPlan } from "./ReadPlan.ts"
 import { type StoredMessage, storedMessage } from "./storedMessage.ts"

@@ -1,8 +1,8 @@
 /** Decodes rows for display. A key or value that is corrupt, or that other software has written, is shown as bytes. */
 import { compareBytes, fromHex, hex } from "@reefkv/wire"
-import { type KeyPart, packKey, unpackKey } from "../key.ts"
-import { decodeRow, join } from "../layout.ts"
-import { decodeValue } from "../values.ts"
+import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"
+import { decodeRow, join } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
 import { sourceLine } from "./sourceText.ts"
 
 export interface StoredRow {
