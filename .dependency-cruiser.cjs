@@ -100,6 +100,7 @@ const folderRules = [
     ["references"],
     ["rows"],
     ["queries", "writes", "schemaChanges"],
+    ["ordering"],
     ["reports"],
     ["lists", "bulk"],
     ["find"],

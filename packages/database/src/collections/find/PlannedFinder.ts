@@ -5,9 +5,9 @@
  */
 import { KvError } from "../../errors/errors.ts"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
+import type { Position } from "../ordering/FirstRows.ts"
+import type { Term } from "../ordering/terms.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
-import type { Position } from "../reports/FirstRows.ts"
-import type { Term } from "../reports/terms.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import { PlannedTotals, totalOf } from "./PlannedTotals.ts"
 import {

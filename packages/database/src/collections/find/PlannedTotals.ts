@@ -4,9 +4,9 @@
  */
 import { mapKey } from "@reefkv/wire"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
+import type { Position } from "../ordering/FirstRows.ts"
+import type { Term } from "../ordering/terms.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
-import type { Position } from "../reports/FirstRows.ts"
-import type { Term } from "../reports/terms.ts"
 import { OrderedRows } from "./OrderedRows.ts"
 import {
   fewRows,

@@ -6,7 +6,7 @@
 import type { PlanChoice } from "../../calls/RerunPlans.ts"
 import { isFoldedAt } from "../../format/indexPaths.ts"
 import { keyReadsOf } from "../../store/read.ts"
-import type { Term } from "../reports/terms.ts"
+import type { Term } from "../ordering/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
 import { afterReading, type Plan, type PlanInput, type Planning, secondInputOf } from "./plan.ts"

@@ -6,9 +6,9 @@ import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "../.
 import { memoized } from "../../schemas/libraries/Part.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.ts"
+import type { Part } from "../ordering/order.ts"
+import type { Term } from "../ordering/terms.ts"
 import { valuesMax } from "../queries/queryByAny.ts"
-import type { Part } from "../reports/order.ts"
-import type { Term } from "../reports/terms.ts"
 import { type Condition, type Conditions, isPath, onlyValueOf } from "./conditions.ts"
 
 /** A field, or the position of a key part that has no field. */

@@ -8,8 +8,8 @@
  */
 import { mapKey } from "@reefkv/wire"
 import type { Selection } from "../lists/selectRows.ts"
+import { keptMax } from "../ordering/order.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
-import { keptMax } from "../reports/order.ts"
 import { fewRows, type Plan } from "./plan.ts"
 import type { Source } from "./Source.ts"
 

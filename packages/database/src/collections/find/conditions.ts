@@ -9,9 +9,7 @@ import { basicTypesAt } from "../../schemas/structure/basicTypesAt.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { boundTypeOf } from "../lists/checkBounds.ts"
 import type { Selection } from "../lists/selectRows.ts"
-import { type TypedField, typedField, typeOf } from "../queries/checkSearchTypes.ts"
-import type { Listed } from "../queries/Query.ts"
-import { ColumnReader } from "../reports/columns.ts"
+import { ColumnReader } from "../ordering/columns.ts"
 import {
   compareParts,
   detached,
@@ -21,8 +19,10 @@ import {
   partOf,
   typeNameOf,
   whyUnordered
-} from "../reports/order.ts"
-import { columnsMax } from "../reports/terms.ts"
+} from "../ordering/order.ts"
+import { columnsMax } from "../ordering/terms.ts"
+import { type TypedField, typedField, typeOf } from "../queries/checkSearchTypes.ts"
+import type { Listed } from "../queries/Query.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 /** The combined conditions on one field or path. */

@@ -4,7 +4,7 @@ import { shown } from "../../format/shown.ts"
 import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
-import type { Term } from "../reports/terms.ts"
+import type { Term } from "../ordering/terms.ts"
 import { isPath, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
 import {

@@ -6,9 +6,8 @@ import { shown } from "../../format/shown.ts"
 import { isFields } from "../../schemas/structure/Fields.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import type { Shapes } from "../shapes/shapes.ts"
-import { type Column, ColumnReader, columnOf, valueIn } from "./columns.ts"
-import { Heap } from "./Heap.ts"
+import { type Column, ColumnReader, columnOf, valueIn } from "../ordering/columns.ts"
+import { Heap } from "../ordering/Heap.ts"
 import {
   compareParts,
   detached,
@@ -20,9 +19,10 @@ import {
   sizeOf,
   typeNameOf,
   whyUnordered
-} from "./order.ts"
+} from "../ordering/order.ts"
+import { columnsMax, compareByTerms, type Term, termsOf } from "../ordering/terms.ts"
+import type { Shapes } from "../shapes/shapes.ts"
 import { type Report, Sum } from "./sum.ts"
-import { columnsMax, compareByTerms, type Term, termsOf } from "./terms.ts"
 
 const kinds = ["sum", "min", "max"] as const
 

@@ -7,7 +7,7 @@ import { shown } from "../../format/shown.ts"
 import { isFields } from "../../schemas/structure/Fields.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { idOf, typeNameOf } from "./order.ts"
+import { idOf, typeNameOf } from "../ordering/order.ts"
 
 type Key = ReadonlyArray<KeyPart>
 

@@ -1,8 +1,8 @@
 /** Implements `sum` of a list. */
 import type { AnyCollection } from "../definitions/Collection.ts"
+import { ColumnReader, columnOf } from "../ordering/columns.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import type { Shapes } from "../shapes/shapes.ts"
-import { ColumnReader, columnOf } from "./columns.ts"
 
 /** Neumaier's compensated summation: it collects the rounding errors, and adds them at the end. */
 export class Sum {

@@ -5,7 +5,7 @@ import { collection, type DatabaseEvent, type LiveTable, unchecked } from "../..
 import { conditionsOf } from "../../../src/collections/find/conditions.ts"
 import { planPage } from "../../../src/collections/find/plan.ts"
 import { sourcesOf } from "../../../src/collections/find/Source.ts"
-import { termsOf } from "../../../src/collections/reports/terms.ts"
+import { termsOf } from "../../../src/collections/ordering/terms.ts"
 
 const bookings = collection("bookings", {
   key: [Number],

@@ -4,8 +4,8 @@ import * as fc from "fast-check"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
 import { cursorOf } from "../../../src/collections/keys/cursors.ts"
+import { sortedScope } from "../../../src/collections/ordering/sortCursors.ts"
 import { queryByKeys } from "../../../src/collections/queries/queryByKeys.ts"
-import { sortedScope } from "../../../src/collections/reports/sortCursors.ts"
 import { packKey } from "../../../src/format/key.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked(), index: ["team"] })
