@@ -25,8 +25,8 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "database/collections/bulk/copyRows.copiedRowsMax": ["rows", "copy-from"],
   "database/collections/lists/changeList.pageRowsMax": ["items", "list-writes"],
   "database/collections/lists/changeList.keptBytesMax": ["total", "list-writes"],
-  "database/collections/tables/deleteRows.clearedRowsMax": ["items", "list-writes"],
-  "database/collections/tables/groupCommit.followersMax": ["items", "contended-rows"],
+  "database/collections/writes/deleteRows.clearedRowsMax": ["items", "list-writes"],
+  "database/collections/writes/groupCommit.followersMax": ["items", "contended-rows"],
   "database/collections/queries/searchIndex.pageMax": ["items", "searches"],
   "database/collections/queries/countKeys.expiriesMin": ["items", "expiry"],
   "database/collections/writes/insertRow.pageRows": ["items", "batches"],
@@ -116,7 +116,7 @@ const earlierRowsOf = (name: string, limit: number): number => {
   // Calls wait in groups only behind those that may start at once.
   if (name === "client/facade/WriteQueue.groupCallsMax") return thresholdOf("client/facade/WriteQueue.startingMax")
   // The first update leads the group, and is no follower.
-  if (name === "database/collections/tables/groupCommit.followersMax") return 1
+  if (name === "database/collections/writes/groupCommit.followersMax") return 1
   if (name === "storage/mvcc/PagedReader.pageRowsMax")
     return rowsBelow(limit, thresholdOf("storage/mvcc/PagedReader.pageRowsMin"), 2)
   if (!limitsGrowingPages(name)) return 0

@@ -2,7 +2,7 @@
 import type { ByteStore, Store } from "@reefkv/client"
 import { defaultTimeoutMs, ownTransaction } from "@reefkv/client"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
-import type { WriteAccess } from "../collections/tables/WriteAccess.ts"
+import type { WriteAccess } from "../collections/writes/WriteAccess.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"
 import type { Database } from "./Database.ts"
 import type { DatabaseOptions } from "./DatabaseOptions.ts"

@@ -4,20 +4,18 @@
  * later write start, that write tests its own rows against the list. It waits only if the list contains one of those
  * rows.
  */
-import type { Claim, KvSnapshot, Space, Start, WriteQueue } from "@reefkv/client"
+import type { KvSnapshot, Space, Start, WriteQueue } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { CollectionError, KvError } from "../../errors/errors.ts"
-import { decodeRow, join, type Range } from "../../format/layout.ts"
+import { decodeRow, join } from "../../format/layout.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"
 import type { Finder, Listed, Pages, WriteQuery } from "../queries/Query.ts"
 import type { NewRows } from "../writes/NewRows.ts"
 import type { RowWriter } from "../writes/RowWriter.ts"
+import type { RowClaim } from "../writes/WriteAccess.ts"
 import type { Selection } from "./selectRows.ts"
-
-/** The rows that a write claims in the write queue. `onlyDeletes` means that the write cannot add a row to a list. */
-export type RowClaim = Claim | ListWrite | NewRows | (Range & { readonly onlyDeletes: true })
 
 /**
  * The most rows that later writes may change before the list has taken its last snapshot. Further writes wait

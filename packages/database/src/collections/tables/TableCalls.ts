@@ -14,13 +14,13 @@ import { collectRows } from "../writes/collectRows.ts"
 import { createRow } from "../writes/createRow.ts"
 import { asYielded, createRows } from "../writes/createRows.ts"
 import { creationOf, type GeneratedIds } from "../writes/creation.ts"
-import { putMany, putOne } from "../writes/putRows.ts"
+import { clearRows, deleteMany, deleteOne } from "../writes/deleteRows.ts"
+import { putMany, putOne } from "../writes/putMany.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
 import { expireRow } from "../writes/rowExpiry.ts"
-import { clearRows, deleteMany, deleteOne } from "./deleteRows.ts"
+import { TableWriter } from "../writes/TableWriter.ts"
+import type { WriteAccess } from "../writes/WriteAccess.ts"
 import { TableReads } from "./TableReads.ts"
-import { TableWriter } from "./TableWriter.ts"
-import type { WriteAccess } from "./WriteAccess.ts"
 
 type Key = ReadonlyArray<KeyPart>
 

@@ -4,9 +4,18 @@ import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import type { DirectReads, TransactionReads } from "../rows/ReadAccess.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection, Shape } from "../shapes/shapes.ts"
+import type { RowClaim } from "./WriteAccess.ts"
 
 /** The part of a write that runs in its transaction. It runs again after a conflict. */
 export type Body<A> = (txn: StoreTransaction, shape: Shape, store?: RowStore) => Promise<A>
+
+/**
+ * Calls `work` after the earlier writes of the claimed rows, and before the later writes. Each `step` runs in a
+ * transaction of its own, or in the program's open transaction.
+ */
+export type InSteps = <A>(claim: RowClaim, work: (step: Step) => Promise<A>) => Promise<A>
+/** With `isIsolated`, a transaction of its own has the isolation of the program's transactions. */
+export type Step = <B>(body: Body<B>, isIsolated?: boolean) => Promise<B>
 
 /** A "put" keeps what the schema does not know of the stored row, and a "replace" does not. */
 export type Mode = "put" | "replace" | "insert"

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks"
 import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, KvError } from "../../../../reefkv/src/index.ts"
-import { followersMax, followersMsMax } from "../../../src/collections/tables/groupCommit.ts"
+import { followersMax, followersMsMax } from "../../../src/collections/writes/groupCommit.ts"
 
 const value = z.object({ n: z.number().min(0), name: z.string().optional() })
 const itemsWith = (options = {}) =>

@@ -14,7 +14,7 @@ import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
 import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
 import type { Target } from "../shapes/Target.ts"
-import { collectRows } from "../writes/collectRows.ts"
+import { collectRows } from "./collectRows.ts"
 import type { TableWriter } from "./TableWriter.ts"
 
 type Key = ReadonlyArray<KeyPart>

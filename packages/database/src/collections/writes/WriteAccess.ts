@@ -1,7 +1,11 @@
 /** How a table writes: in new transactions of the database, or in the open transaction of the program. */
-import type { Space, Start, StoreTransaction, WriteQueue } from "@reefkv/client"
-import type { RowClaim } from "../lists/ListWrite.ts"
+import type { Claim, Space, Start, StoreTransaction, WriteQueue } from "@reefkv/client"
+import type { Range } from "../../format/layout.ts"
 import type { DirectReads, TransactionReads } from "../rows/ReadAccess.ts"
+import type { NewRows } from "./NewRows.ts"
+
+/** The rows that a write claims in the write queue. `onlyDeletes` means that the write cannot add a row to a list. */
+export type RowClaim = Claim | NewRows | (Range & { readonly onlyDeletes: true })
 
 export type WriteAccess = DirectAccess | TransactionAccess
 

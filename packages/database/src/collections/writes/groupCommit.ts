@@ -12,7 +12,7 @@ import { explainIndexError } from "../rows/explainIndexError.ts"
 import { NotFilled } from "../rows/UnfilledUnique.ts"
 import type { RowStore } from "../rows/writeRow.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
-import type { Body } from "../writes/RowWriter.ts"
+import type { Body } from "./RowWriter.ts"
 
 export const followersMax = 255
 /**

@@ -16,11 +16,10 @@ import { sharedRowsOf } from "../../format/layout.ts"
 import { isUnchecked } from "../../schemas/structure/parts.ts"
 import { encoded, inTime } from "../../schemas/validation/validated.ts"
 import { checkKeyFields } from "../definitions/keyFields.ts"
-import type { InSteps } from "../lists/changeList.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
 import type { AnyCollection } from "../shapes/shapes.ts"
-import type { Body, RowWriter } from "../writes/RowWriter.ts"
 import { withGroupCommit } from "./groupCommit.ts"
+import type { Body, InSteps, RowWriter } from "./RowWriter.ts"
 import type { WriteAccess } from "./WriteAccess.ts"
 
 /** The public members are arrow functions, because the functions in `writes` destructure a writer. */
