@@ -32,3 +32,11 @@ test.each([
     callers[depth + 1] = sourceOf(label)
   }
 })
+
+test("putOne takes its three steps in the order of the page", () => {
+  const calls = /validateAndEncode\(.*writer\.write\(.*storeRow\(.*putValue\(.*putRow\(/s
+  expect(sourceOf("one")).toMatch(calls)
+  expect(sourceOf("writer")).toMatch(/^ {2}write<.*this\.transact\(.*access\.inOrder\(.*private transact</ms)
+  expect(sourceOf("row")).toContain("writeRow(")
+  expect(sourceOf("write")).toMatch(/new RowEdit\(.*claimEntries\(.*edit\.writeTo\(/s)
+})

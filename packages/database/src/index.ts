@@ -70,9 +70,10 @@ export type { CounterList, CounterListOptions } from "./collections/lists/counte
 export { findOrphans, type Orphan, type ReferenceReport } from "./collections/references/findOrphans.ts"
 export { isSelfRefusal } from "./collections/references/selfRefusals.ts"
 export { PackedRows } from "./collections/rows/PackedRows.ts"
+export { findRow } from "./collections/rows/RowStore.ts"
 export { readValue, valueToStore, valueWithTimes } from "./collections/rows/readValue.ts"
 export { manyRowsMax, writeMany } from "./collections/rows/writeMany.ts"
-export { findRow, writeRow } from "./collections/rows/writeRow.ts"
+export { writeRow } from "./collections/rows/writeRow.ts"
 export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
 export { loadIndexCheck } from "./collections/schemaChanges/loadIndexCheck.ts"
 export { migration, type StoredValue } from "./collections/schemaChanges/migration.ts"
@@ -174,7 +175,7 @@ export {
   findShape,
   findShapes,
   indexNamed,
-  isQueue,
+  isStoredQueue,
   listBackfills,
   listCollections,
   type Relations,

@@ -54,7 +54,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     name: "an index misses the rows of an older program",
     rows: 12,
     in: "writeRow",
-    from: "added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))"
+    from: "edit.added.push(...gaps.map((gap) => gapKeyOf(target, gap, packed)))"
   },
   {
     name: "a sort misses the defaults of old rows",

@@ -1,6 +1,6 @@
 /** Decides which collections to copy. A client with rights to only some collections cannot list them, but can name them. */
 import type { KvError } from "@reefkv/client"
-import { findNames, findShape, isQueue, type Reads, readsAtOnce } from "@reefkv/database"
+import { findNames, findShape, isStoredQueue, type Reads, readsAtOnce } from "@reefkv/database"
 import { folded, mentionsSchema } from "@reefkv/sql"
 import { terminalLine } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -51,7 +51,7 @@ const readCatalog = Effect.fnUntraced(function* (
   const kindOf = Effect.fnUntraced(function* (name: string) {
     const shape = yield* findShape(reads, name)
     if (shape === undefined) return defined.includes(name) ? "table" : undefined
-    return (yield* isQueue(reads, name, shape)) ? "queue" : "table"
+    return (yield* isStoredQueue(reads, name, shape)) ? "queue" : "table"
   }, unlessDenied)
   const kinds = yield* Effect.forEach(names, (name) => kindOf(name), { concurrency: readsAtOnce })
   return {

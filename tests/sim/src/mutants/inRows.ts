@@ -5,14 +5,14 @@ export const inRows: MutantsByName = {
   "old-entries-stay": {
     what: "a write does not delete the index entries of the row that it replaces",
     workload: "rows",
-    in: "writeEntries",
-    from: "for (const entry of removed) txn.delete(entry)"
+    in: "RowEdit.writeTo",
+    from: "for (const entry of this.removed) txn.delete(entry)"
   },
   "unique-entry-not-claimed": {
     what: "a write does not ask whether another row has its unique value",
     workload: "rows",
     in: "writeRow",
-    from: "if (index.isUnique && fresh.length > 0) await claimEntries(txn, target, index, fresh, packed)"
+    from: "if (index.isUnique) await claimEntries(txn, target, index, fresh, packed)"
   },
   "batch-ignores-its-own-rows": {
     what: "putMany does not see the unique values of its own earlier rows",

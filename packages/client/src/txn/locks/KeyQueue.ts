@@ -11,9 +11,14 @@ import { endId } from "../buffer/RangeSet.ts"
 /**
  * The keys that a position queues for: one key, a function that lists several keys, or a range. A string stands for the
  * key whose `mapKey` it equals. A range with `holdsNoKeys` waits for earlier positions, but no later position waits for
- * it.
+ * it. An object with a `key` stands for that key, and can carry work for `nextInLine`.
  */
-export type Claim = Uint8Array | string | (() => Iterable<Uint8Array>) | (Range & { readonly holdsNoKeys?: boolean })
+export type Claim =
+  | Uint8Array
+  | string
+  | { readonly key: Uint8Array }
+  | (() => Iterable<Uint8Array>)
+  | (Range & { readonly holdsNoKeys?: boolean })
 
 export class QueuePosition {
   readonly claim: Claim
@@ -49,20 +54,15 @@ export class QueuePosition {
   }
 
   /**
-   * Returns up to `max` positions that wait in a single chain directly behind this position, each with its work from
-   * `byClaim`. The chain ends at the first position that has no work there, or whose work `fits` rejects.
+   * Returns up to `max` positions that wait in a single chain directly behind this position, each with its claim. The
+   * chain ends at the first claim that `fits` rejects.
    */
-  nextInLine<Work>(
-    byClaim: WeakMap<object, Work>,
-    fits: (work: Work) => boolean,
-    max: number
-  ): Array<[QueuePosition, Work]> {
+  nextInLine<Work extends Claim>(fits: (claim: Claim) => claim is Work, max: number): Array<[QueuePosition, Work]> {
     const line: Array<[QueuePosition, Work]> = []
     for (let { followers } = this as QueuePosition; followers?.length === 1 && line.length < max;) {
       const next = followers[0] as QueuePosition
-      const work = typeof next.claim === "string" ? undefined : byClaim.get(next.claim)
-      if (work === undefined || next.ahead > 1 || !fits(work)) break
-      line.push([next, work])
+      if (next.ahead > 1 || !fits(next.claim)) break
+      line.push([next, next.claim])
       followers = next.followers
     }
     return line
@@ -138,7 +138,7 @@ export class KeyQueue {
     else if (typeof claim === "function") this.registerKeys(position, Array.from(claim(), idOf))
     else if ("start" in claim)
       this.registerRange(position, mapKey(claim.start), endId(claim), claim.holdsNoKeys !== true)
-    else this.registerKeys(position, [mapKey(claim)])
+    else this.registerKeys(position, [mapKey("key" in claim ? claim.key : claim)])
   }
 
   private registerKeys(position: QueuePosition, ids: ReadonlyArray<string>): void {

@@ -85,9 +85,13 @@ describe("the work that waits in line behind a position", () => {
   /** The work of each claim is its index. The position on "z" is not in the line. */
   const lineOf = (claims: Array<unknown>, { fits = (_: number) => true, max = 9, without = -1 } = {}) => {
     const queue = new KeyQueue()
-    const [, first] = [key("z"), keys("ab"), ...claims].map((claim) => queue.enter(claim))
-    const works = claims.flatMap((claim, i) => (typeof claim === "string" || i === without ? [] : [[claim, i]]))
-    return first.nextInLine(new WeakMap(works), fits, max).map(([, work]) => work)
+    const withWork = claims.map((claim, work) =>
+      typeof claim === "string" || work === without
+        ? claim
+        : Object.assign(typeof claim === "function" ? claim : { key: claim }, { work })
+    )
+    const [, first] = [key("z"), keys("ab"), ...withWork].map((claim) => queue.enter(claim))
+    return first.nextInLine(({ work }) => work !== undefined && fits(work), max).map(([, { work }]) => work)
   }
   const three = () => [key("a"), key("a"), key("a")]
 

@@ -12,7 +12,7 @@ import { isFields } from "../../schemas/structure/Fields.ts"
 import { fieldOf } from "../definitions/keyFields.ts"
 import { keepIds, lockIds, lockLastId, nextId, recordId, reserveIds } from "../keys/serialIds.ts"
 import { uuidv7 } from "../keys/uuidv7.ts"
-import type { RowWriter } from "../writes/RowWriter.ts"
+import type { TableWriter } from "../writes/TableWriter.ts"
 
 const blockIds = 2_048
 
@@ -30,12 +30,12 @@ export class NoIds {
 }
 
 export class LoadedIds {
-  private readonly writer: RowWriter
+  private readonly writer: TableWriter
   /** The highest id that a row has used. `lastReserved` is the last id of the reserved block. */
   private lastUsed = 0
   private lastReserved = 0
 
-  constructor(writer: RowWriter) {
+  constructor(writer: TableWriter) {
     this.writer = writer
   }
 
@@ -73,9 +73,9 @@ export class LoadedIds {
   /** Releases the unused ids, and records the highest id of the collection. Must be called after the last row. */
   async finish(): Promise<void> {
     const { lastReserved, lastUsed } = this
-    const { definition, write } = this.writer
+    const { definition } = this.writer
     if (definition.generate !== "serial") return
-    await write(noRows, async (txn) => {
+    await this.writer.write(noRows, async (txn) => {
       const { isReserved, lastId } = await lockIds(txn, definition.name)
       const isOwnBlock = isReserved && lastId === lastReserved
       await keepIds(txn, definition.name, isOwnBlock ? lastUsed : lastId)
@@ -83,9 +83,9 @@ export class LoadedIds {
   }
 
   private async reserve(): Promise<void> {
-    const { definition, write } = this.writer
+    const { definition } = this.writer
     const { name } = definition
-    const first = await write(noRows, async (txn) => {
+    const first = await this.writer.write(noRows, async (txn) => {
       const id = await nextId(txn, name, Math.max(this.lastUsed, await lockLastId(txn, name)))
       reserveIds(txn, name, id + blockIds - 1)
       return id

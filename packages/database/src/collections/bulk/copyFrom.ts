@@ -7,27 +7,29 @@ import { onDemand } from "../../calls/onDemand.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { rowsOf } from "../../format/layout.ts"
 import { shown } from "../../format/shown.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
 import { type CopySource, sourceOf } from "../rows/ReadAccess.ts"
-import type { AnyCollection } from "../shapes/shapes.ts"
-import type { Destination, Options, Write } from "./copyRows.ts"
+import type { Step } from "../writes/Body.ts"
+import type { TableWriter } from "../writes/TableWriter.ts"
+import type { Options } from "./copyRows.ts"
 
 export const copyRowsModule = onDemand(() => import("./copyRows.ts"))
 
-export const copyFrom = async (to: Destination, table: unknown, options: Options = {}): Promise<number> => {
+export const copyFrom = async (to: TableWriter, table: unknown, options: Options = {}): Promise<number> => {
   const { definition } = to
   const source = checkedSource(definition, table, options)
   const [range, sourceRange] = [rangeOf(definition, options), rangeOf(source.definition, options)]
   // Request the view before this call joins the transaction's queue of calls. A transaction's view waits for all
   // earlier calls, so it would otherwise wait for this call.
   const viewing = source.access.kind === "transaction" ? source.access.view() : undefined
-  const copy = async (write: Write): Promise<number> =>
+  const copy = async (write: Step): Promise<number> =>
     (copyRowsModule.loaded ?? (await copyRowsModule.load())).copyRows(
       { to, source, sourceRange, viewing, options },
       write
     )
   try {
-    return await to.inOrder(claimOf(rowsOf(definition.name), range), copy)
+    return await to.inSteps(claimOf(rowsOf(definition.name), range), copy)
   } finally {
     const view = await viewing
     view?.release?.()

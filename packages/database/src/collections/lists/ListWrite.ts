@@ -13,7 +13,7 @@ import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"
 import type { Finder, Listed, Pages, WriteQuery } from "../queries/Query.ts"
 import type { NewRows } from "../writes/NewRows.ts"
-import type { RowWriter } from "../writes/RowWriter.ts"
+import type { TableWriter } from "../writes/TableWriter.ts"
 import type { RowClaim } from "../writes/WriteAccess.ts"
 import type { Selection } from "./selectRows.ts"
 
@@ -34,7 +34,7 @@ export class ListWrite {
   readonly start: Uint8Array
   readonly end: Uint8Array
   readonly holdsNoKeys = true
-  private readonly writer: RowWriter
+  private readonly writer: TableWriter
   private readonly query: WriteQuery
   private readonly where: Selection["where"]
   /**
@@ -51,7 +51,7 @@ export class ListWrite {
   private opened: Opened | undefined
   private hasEnded = false
 
-  constructor(writer: RowWriter, query: WriteQuery, where: Selection["where"]) {
+  constructor(writer: TableWriter, query: WriteQuery, where: Selection["where"]) {
     this.start = query.rowRange.start.subarray(writer.rows.length)
     this.end = query.rowRange.end.subarray(writer.rows.length)
     this.writer = writer
@@ -105,7 +105,8 @@ export class ListWrite {
       if (this.selectsAgain && !("onlyDeletes" in claim)) return this.ending.promise
       return this.waitIfAny((view) => scanRows(view, range, undefined))
     }
-    const keys = Array.from(typeof claim === "function" ? claim() : [claim], (packed) => join(rows, packed))
+    const claimed = typeof claim === "function" ? claim() : ["key" in claim ? claim.key : claim]
+    const keys = Array.from(claimed, (packed) => join(rows, packed))
     await (access.kind === "direct" ? access.makeCurrent() : undefined)
     await this.waitIfAny((view) => rowsAt(view, keys))
     if (this.overtaken.size + keys.length > overtakenMax) {

@@ -18,11 +18,12 @@ import { andThen } from "../../schemas/libraries/Part.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { read, storable, tryReadIndex } from "../../store/read.ts"
 import { hasExpired, scanRows } from "../../store/storedRows.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
 import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
-import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+import type { Shapes } from "../shapes/shapes.ts"
 import type { Listed } from "./Query.ts"
 import type { Search } from "./Search.ts"
 import { type Gaps, gapsFor, noGaps } from "./searchGaps.ts"
@@ -74,7 +75,7 @@ export const coversSortKey = ({ holes, range }: Search, sortKey: Uint8Array): bo
   isIn(range, sortKey) && !holes.some((hole) => isIn(hole, sortKey))
 
 /** How a search finds its rows. If `ready` is undefined, the index cannot be used, and the search scans all rows. */
-export interface Plan {
+export interface SearchPlan {
   readonly search: Search
   readonly ready: { readonly index: ReadyIndex; readonly gaps: Gaps } | undefined
   readonly hasPaths: boolean
@@ -90,7 +91,7 @@ export const storedIndexOf = async (shapes: Shapes, reader: KvSnapshot, asked: S
   return { index: isUsable ? index : undefined, stored, hasPaths, isLiteral }
 }
 
-export const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search): Promise<Plan> => {
+export const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search): Promise<SearchPlan> => {
   const { hasPaths, index, isLiteral, stored } = await storedIndexOf(shapes, reader, asked)
   const gaps = index?.defaults.length ? await gapsFor(shapes, reader, asked, index, isLiteral) : noGaps
   const ready = index !== undefined && gaps !== undefined ? { index, gaps } : undefined
@@ -125,7 +126,7 @@ const sortKeyIn = (page: PairPage, i: number, sortKeyStart: number): Uint8Array 
 interface FirstPage {
   readonly found: ReadonlyArray<Listed>
   readonly rest: Range | undefined
-  readonly plan: Plan
+  readonly plan: SearchPlan
 }
 
 /**
@@ -202,7 +203,7 @@ export const searchIndex = async function* (
   reader: KvSnapshot,
   asked: Search,
   limit = Number.POSITIVE_INFINITY,
-  plan?: Plan
+  plan?: SearchPlan
 ): AsyncGenerator<ReadonlyArray<Listed>> {
   const first = plan === undefined && limit > 0 ? await firstPage(shapes, reader, asked, limit) : undefined
   let wanted = limit - (first?.found.length ?? 0)

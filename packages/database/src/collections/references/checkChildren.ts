@@ -34,7 +34,7 @@ const keysPerProbe = 4
 const spanRowsMin = 8
 
 /**
- * `isOwn` means that the transaction was begun only for this call. A program's transaction reads no span, because a
+ * `isDirect` means that the transaction was begun only for this call. A program's transaction reads no span, because a
  * new child of another parent would make its function run again.
  */
 export const checkChildren = async (
@@ -42,7 +42,7 @@ export const checkChildren = async (
   target: Target,
   links: Links,
   deleted: Deleted,
-  isOwn: boolean
+  isDirect: boolean
 ): Promise<void> => {
   const parents = [...deleted.values()]
   const incoming = await incomingReferences(target, links, parents[0] as Uint8Array)
@@ -51,7 +51,7 @@ export const checkChildren = async (
   for (const { limit } of incoming) txn.limitCommit(limit)
   txn.allowTimeFor(keysPerProbe * parents.length * incoming.length, 0)
   // After a conflict on a read, probe each row, so that steady writers of other parents' children cannot starve the call.
-  const ascending = isOwn && txn.conflictingRead === undefined ? inKeyOrder(parents) : undefined
+  const ascending = isDirect && txn.conflictingRead === undefined ? inKeyOrder(parents) : undefined
   const [view, slices] = [txn.recordedView(), new TimeSlices()]
   try {
     const suspects: Array<ReadonlySet<Uint8Array> | undefined> = []

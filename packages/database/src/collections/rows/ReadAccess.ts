@@ -7,7 +7,8 @@ import { attachMeter, type CallMeter, startingMeter } from "../../calls/CallMete
 import type { CallOrder } from "../../calls/CallOrder.ts"
 import type { RerunPlans } from "../../calls/RerunPlans.ts"
 import type { ReadSource } from "../../store/ReadSource.ts"
-import type { AnyCollection, Shapes } from "../shapes/shapes.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import type { Shapes } from "../shapes/shapes.ts"
 
 type View = KvSnapshot & { release?(): void }
 

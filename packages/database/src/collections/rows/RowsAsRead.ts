@@ -10,7 +10,8 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import { entriesNotIn, entriesOf, type Index } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
 import { valueToStore } from "./readValue.ts"
-import { takenError, writeRow } from "./writeRow.ts"
+import { takenError } from "./uniqueEntries.ts"
+import { writeRow } from "./writeRow.ts"
 
 type Entries = ReadonlyArray<Uint8Array>
 

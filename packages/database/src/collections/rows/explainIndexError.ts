@@ -3,8 +3,8 @@
 import { CollectionError } from "../../errors/errors.ts"
 import { plainNameOf } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, nameOf } from "../definitions/indexEntries.ts"
-import type { AnyCollection } from "../shapes/shapes.ts"
 
 /**
  * Adds advice to a `taken` error of a unique index that the definition does not declare. Other errors are returned

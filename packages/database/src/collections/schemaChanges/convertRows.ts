@@ -7,11 +7,12 @@
  * writes were refused. Each step can be repeated after an interruption.
  */
 import { CollectionError } from "../../errors/errors.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { unchangedSince } from "../definitions/references.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
 import { writeRow } from "../rows/writeRow.ts"
-import { type AnyCollection, checkFit, dueIn, isFreshIn, type Need, needsOf } from "../shapes/fitShape.ts"
+import { checkFit, dueIn, isFreshIn, type Need, needsOf } from "../shapes/fitShape.ts"
 import { migratedReferences, missingIn, withAdded } from "../shapes/shapeAdditions.ts"
 import { refuseLostReferences } from "../shapes/storedReferences.ts"
 import {

@@ -3,8 +3,8 @@
 import { errorIn } from "../../errors/errors.ts"
 import type { FieldNames } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { hasFields, isSameReference, shownReference } from "../definitions/references.ts"
-import type { AnyCollection } from "../shapes/fitShape.ts"
 import { readShape, writeShape } from "../shapes/storedShape.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 

@@ -3,7 +3,8 @@
 import type { OnEvent } from "../../events/events.ts"
 import { plainNameOf } from "../../format/indexPaths.ts"
 import { oldestVersionOf } from "../../schemas/migrations/upgraded.ts"
-import { type AnyCollection, adviceBeforeUpgrade, type Need } from "./fitShape.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
+import { adviceBeforeUpgrade, type Need } from "./fitShape.ts"
 import { indexIn, isDroppedIn, type StoredShape, writtenVersionOf } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
 

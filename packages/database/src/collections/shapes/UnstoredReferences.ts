@@ -8,8 +8,8 @@ import { KvError } from "../../errors/errors.ts"
 import type { OnEvent } from "../../events/events.ts"
 import { rowsOf, tuplesWith } from "../../format/layout.ts"
 import { read, storable } from "../../store/read.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { isSameReference, shownReference } from "../definitions/references.ts"
-import type { AnyCollection } from "./fitShape.ts"
 import type { StoredShape } from "./storedShape.ts"
 
 /** The most collections that are reported. A program can define any number. */

@@ -1,9 +1,10 @@
 /** Computes what the first write of a definition must add to the collection's stored shape. */
 import { oldestVersionOf } from "../../schemas/migrations/upgraded.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isQueueRows } from "../definitions/queueRows.ts"
 import { isSameReference } from "../definitions/references.ts"
-import { type AnyCollection, checkFit, type Demands, defaultsAt, dueIn, type Need, needAt } from "./fitShape.ts"
+import { checkFit, type Demands, defaultsAt, dueIn, type Need, needAt } from "./fitShape.ts"
 import { defaultedWith, firstDefaulted } from "./indexDefaults.ts"
 import {
   type AddedIndex,

@@ -4,6 +4,7 @@
  */
 import type { StoreTransaction } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import {
   isSameReference,
   type Reference,
@@ -12,7 +13,7 @@ import {
   shownReference,
   unchangedSince
 } from "../definitions/references.ts"
-import { type AnyCollection, checkFit, checkKeyTypes, type Demands, demandsOf, isFreshIn } from "./fitShape.ts"
+import { checkFit, checkKeyTypes, type Demands, demandsOf, isFreshIn } from "./fitShape.ts"
 import { firstShapeOf } from "./shapeAdditions.ts"
 import {
   indexesIn,

@@ -15,7 +15,8 @@ import { createRow } from "../writes/createRow.ts"
 import { asYielded, createRows } from "../writes/createRows.ts"
 import { creationOf, type GeneratedIds } from "../writes/creation.ts"
 import { clearRows, deleteMany, deleteOne } from "../writes/deleteRows.ts"
-import { putMany, putOne } from "../writes/putMany.ts"
+import { putMany } from "../writes/putMany.ts"
+import { putOne } from "../writes/putOne.ts"
 import { changing, patching } from "../writes/rewriteRow.ts"
 import { expireRow } from "../writes/rowExpiry.ts"
 import { TableWriter } from "../writes/TableWriter.ts"
@@ -36,7 +37,7 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
 
   constructor(access: WriteAccess, definition: Collection<K, I, O, F>) {
     const writer = new TableWriter(access, definition)
-    super(access, definition, (queryFor, selection) => writesOfList(writer, writer.inSteps, queryFor, selection))
+    super(access, definition, (queryFor, selection) => writesOfList(writer, queryFor, selection))
     this.#writer = writer
   }
 
@@ -103,8 +104,6 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
   }
 
   copyFrom(source: unknown, options?: Parameters<typeof copyFrom>[2]): Promise<number> {
-    const { access, definition, inSteps, isOwn } = this.#writer
-    const makeCurrent = access.kind === "direct" ? access.makeCurrent : undefined
-    return copyFrom({ definition, shapes: access.shapes, isOwn, makeCurrent, inOrder: inSteps }, source, options)
+    return copyFrom(this.#writer, source, options)
   }
 }

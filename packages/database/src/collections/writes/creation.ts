@@ -11,8 +11,8 @@ import type { PutOptions } from "../contract/Table.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldOf, keyInInput } from "../definitions/keyFields.ts"
 import type { NewRows } from "./NewRows.ts"
-import type { RowWriter } from "./RowWriter.ts"
 import { ttlOf } from "./rowExpiry.ts"
+import type { TableWriter } from "./TableWriter.ts"
 
 /** What a table remembers of its serial ids. Only `claimOfNewIds` reads it; the ids themselves come from the store. */
 export interface GeneratedIds {
@@ -23,7 +23,7 @@ export interface GeneratedIds {
 /** One call of `create` or `createMany`. */
 export interface Creation {
   readonly call: "create" | "createMany"
-  readonly writer: RowWriter
+  readonly writer: TableWriter
   readonly ids: GeneratedIds
   readonly fresh: boolean | undefined
   readonly ttlMs: number | undefined
@@ -33,7 +33,7 @@ export interface Creation {
 
 export const creationOf = (
   call: Creation["call"],
-  writer: RowWriter,
+  writer: TableWriter,
   ids: GeneratedIds,
   options: PutOptions | undefined
 ): Creation => {

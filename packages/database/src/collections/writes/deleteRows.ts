@@ -11,8 +11,9 @@ import { hasExpired, viewPage } from "../../store/storedRows.ts"
 import { packedKeyAt } from "../keys/badInput.ts"
 import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
+import { findRow, type RowStore } from "../rows/RowStore.ts"
 import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
-import { findRow, type RowStore, writeRow } from "../rows/writeRow.ts"
+import { writeRow } from "../rows/writeRow.ts"
 import type { Target } from "../shapes/Target.ts"
 import { collectRows } from "./collectRows.ts"
 import type { TableWriter } from "./TableWriter.ts"
@@ -22,23 +23,23 @@ type Key = ReadonlyArray<KeyPart>
 /** The most rows that one step of `clear` deletes. */
 const clearedRowsMax = 512
 
-export const deleteOne = ({ definition, rows, write }: TableWriter, key: Key): Promise<boolean> => {
-  const packed = packedKey(rows, definition, key)
-  return write(packed, (txn, { target }) => deleteRow(txn, target, packed))
+export const deleteOne = (writer: TableWriter, key: Key): Promise<boolean> => {
+  const packed = packedKey(writer.rows, writer.definition, key)
+  return writer.write(packed, (txn, { target }) => deleteRow(txn, target, packed))
 }
 
 export const deleteMany = (writer: TableWriter, keys: Iterable<Key | KeyPart>): Promise<number> => {
-  const { definition, isOwn, rows } = writer
+  const { definition, isDirect, rows } = writer
   const all = collectRows(definition.name, "deleteMany", keys, "keys")
   const writes = new PackedRows(all.length)
   for (const [index, key] of all.entries()) writes.set(index, packedKeyAt(rows, definition, key, index))
   const claim = () => writes.keys()
-  return writer.write(claim, (txn, { target }) => deleteAll(txn, target, writes, isOwn))
+  return writer.write(claim, (txn, { target }) => deleteAll(txn, target, writes, isDirect))
 }
 
 /** Deletes a range page by page. Outside a transaction of the program, each page is committed by itself. */
 export const clearRows = (writer: TableWriter, bounds: KeyBounds = {}): Promise<number> => {
-  const { definition, isOwn, rows } = writer
+  const { definition, isDirect, rows } = writer
   checkOptions(definition.name, bounds, ["from", "prefix", "to"])
   checkBoundsSet(definition.name, "clear", bounds)
   const all = rangeOf(definition, bounds)
@@ -49,12 +50,12 @@ export const clearRows = (writer: TableWriter, bounds: KeyBounds = {}): Promise<
       const range: Range = rest
       const cleared = await step((txn, { target }) =>
         target.links?.children.length
-          ? clearParents(txn, target, range, size, isOwn)
+          ? clearParents(txn, target, range, size, isDirect)
           : clearPage(txn, target, range, size)
       ).catch((error: unknown) => {
         // Report the deleted rows only outside a transaction. In a transaction of the program, the earlier steps are
         // not committed yet.
-        throw isOwn ? afterDeletes(error, count) : error
+        throw isDirect ? afterDeletes(error, count) : error
       })
       count += cleared.count
       rest = cleared.rest
@@ -71,9 +72,14 @@ const deleteRow = async (txn: RowStore, target: Target, packed: Uint8Array): Pro
 }
 
 /** Returns how many of the rows existed. */
-const deleteAll = async (txn: StoreTransaction, target: Target, keys: PackedRows, isOwn: boolean): Promise<number> => {
+const deleteAll = async (
+  txn: StoreTransaction,
+  target: Target,
+  keys: PackedRows,
+  isDirect: boolean
+): Promise<number> => {
   let count = 0
-  await writeMany(txn, target, keys, { isOwn, readsRows: true }, async (store, { packed }) => {
+  await writeMany(txn, target, keys, { isDirect, readsRows: true }, async (store, { packed }) => {
     if (await deleteRow(store, target, packed)) count += 1
   })
   return count
@@ -94,7 +100,7 @@ const clearPage = async (txn: StoreTransaction, target: Target, range: Range, si
  * Clears rows that other rows can refer to. The whole range is deleted in one transaction, because the deletion of a
  * later row can be refused, or a later row can be the child of an earlier row.
  */
-const clearParents = async (txn: StoreTransaction, target: Target, range: Range, size: PageSize, isOwn: boolean) => {
+const clearParents = async (txn: StoreTransaction, target: Target, range: Range, size: PageSize, isDirect: boolean) => {
   const keyStart = rowsOf(target.collection).length
   const keys: Array<PackedRow> = []
   let rest: Range | undefined = range
@@ -108,5 +114,5 @@ const clearParents = async (txn: StoreTransaction, target: Target, range: Range,
     const cause = `rows of ${target.links?.children.join(" and ")} can refer to them`
     throw errorIn(target.collection, `clear deletes at most ${manyRowsMax} rows, because ${cause}; use list().delete()`)
   } while (rest !== undefined)
-  return { count: await deleteAll(txn, target, PackedRows.from(keys), isOwn), rest }
+  return { count: await deleteAll(txn, target, PackedRows.from(keys), isDirect), rest }
 }

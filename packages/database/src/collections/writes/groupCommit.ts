@@ -4,15 +4,15 @@
  * the queue. If the leader fails without having written anything, each follower therefore runs by itself, with its own
  * timeout.
  */
-import type { StoreTransaction } from "@reefkv/client"
+import type { Claim, StoreTransaction } from "@reefkv/client"
 import { isInsideTransaction, type QueuePosition, type Start, type WritePermit, type WriteQueue } from "@reefkv/client"
 import { mapKey } from "@reefkv/wire"
 import { KvError } from "../../errors/errors.ts"
+import type { AnyCollection } from "../definitions/Collection.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
+import type { RowStore } from "../rows/RowStore.ts"
 import { NotFilled } from "../rows/UnfilledUnique.ts"
-import type { RowStore } from "../rows/writeRow.ts"
-import type { AnyCollection } from "../shapes/shapes.ts"
-import type { Body } from "./RowWriter.ts"
+import type { Body, UpdateBody } from "./Body.ts"
 
 export const followersMax = 255
 /**
@@ -21,28 +21,43 @@ export const followersMax = 255
  */
 export const followersMsMax = 100
 
-const updates = new WeakMap<Uint8Array, { readonly definition: AnyCollection; readonly body: Body<unknown> }>()
+/** The claim of an update that can follow a leader. The leader finds the update's body in it. */
+class Follower {
+  readonly key: Uint8Array
+  readonly definition: AnyCollection
+  readonly body: UpdateBody<unknown>
 
-/** Returns the function that starts an update as the leader of a group. `transact` runs a body in a new transaction. */
+  constructor(key: Uint8Array, definition: AnyCollection, body: UpdateBody<unknown>) {
+    this.key = key
+    this.definition = definition
+    this.body = body
+  }
+}
+
+/**
+ * Returns the claim of an update, and the function that starts it as the leader of a group. `transact` runs a body in a
+ * new transaction.
+ */
 export const withGroupCommit = <A>(
   writes: WriteQueue,
   definition: AnyCollection,
   packed: Uint8Array,
-  body: Body<A>,
+  body: UpdateBody<A>,
   transact: (permit: WritePermit, body: Body<A>) => Promise<A>
-): Start<A> => {
+): { readonly claim: Claim; readonly start: Start<A> } => {
+  const alone: Start<A> = (permit) => transact(permit, (txn, shape) => body(txn, shape, txn))
   // A call from inside another transaction joins no group. It may wait for a lock of that transaction, and other
   // callers must not fail because of that.
-  if (isInsideTransaction()) return (permit) => transact(permit, body)
+  if (isInsideTransaction()) return { claim: packed, start: alone }
   const inContext = process.getBuiltinModule("node:async_hooks").AsyncLocalStorage.snapshot()
-  updates.set(packed, { definition, body: (...given) => inContext(body, ...given) })
-  return async (permit) => {
+  const canFollow = (claim: Claim): claim is Follower => claim instanceof Follower && claim.definition === definition
+  const start: Start<A> = async (permit) => {
     const outcomes = new Map<QueuePosition, () => unknown>()
     const lead: Body<A> = async (txn, shape) => {
       outcomes.clear()
       // Choose the followers before the first read, so that the snapshot is not older than any of their calls.
-      const followers = permit.position?.nextInLine(updates, (one) => one.definition === definition, followersMax) ?? []
-      const result = await inContext(body, txn, shape)
+      const followers = permit.position?.nextInLine(canFollow, followersMax) ?? []
+      const result = await inContext(body, txn, shape, txn)
       if (followers.length === 0) return result
       const [ended, endMs] = [new AbortController(), writes.clock.nowMs() + followersMsMax]
       const timeout = writes.clock.pause(followersMsMax, ended.signal)
@@ -68,12 +83,13 @@ export const withGroupCommit = <A>(
     } catch (error) {
       const reason = error instanceof KvError && outcomes.size > 0 ? error.reason : undefined
       // Retry without the followers, because the value of a follower may have exceeded a limit.
-      if (reason === "refused" || reason === "invalid-argument") return transact(permit, body)
+      if (reason === "refused" || reason === "invalid-argument") return alone(permit)
       if (reason === "undetermined")
         for (const position of outcomes.keys()) position.outcome = () => Promise.reject(error)
       throw error
     }
   }
+  return { claim: new Follower(packed, definition, (...given) => inContext(body, ...given)), start }
 }
 
 /** Buffers a follower's writes, so that they reach the transaction only if the follower succeeds. */

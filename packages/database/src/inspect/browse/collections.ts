@@ -178,7 +178,7 @@ const shapeIn = (bytes: Uint8Array): FoundShape | undefined => {
 export const findShape = (reads: Reads, name: string): Effect.Effect<FoundShape | undefined, KvError> =>
   Effect.map(valueAt(reads, shapeKey(name)), (bytes) => bytes && shapeIn(bytes))
 
-export const isQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect<boolean, KvError> =>
+export const isStoredQueue = (reads: Reads, name: string, shape: Shape): Effect.Effect<boolean, KvError> =>
   isQueueShape(shape)
     ? Effect.map(
         firstKeyIn(reads, tuplesWith(rowsOf(name))),
@@ -249,7 +249,7 @@ export const listCollections = Effect.fnUntraced(function* (
     const backfill = yield* backfillOf(reads, name, shape)
     const rows = yield* countKeys(reads, tuplesWith(rowsOf(name)))
     const collection = { name, ...shape, rows, ...(backfill && { backfill }) }
-    if (!(yield* isQueue(reads, name, shape))) found.push(collection)
+    if (!(yield* isStoredQueue(reads, name, shape))) found.push(collection)
     else found.push({ ...collection, queue: yield* countMessages(reads, name, queueMsOf(yield* reads.timestamp)) })
   }
   const rows = yield* countKeys(reads, tuplesWith(allCounters()))

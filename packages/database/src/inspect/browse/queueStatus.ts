@@ -8,7 +8,7 @@ import { packKey } from "../../format/key.ts"
 import { queueMsOf } from "../../format/lanes.ts"
 import { join, rowsOf } from "../../format/layout.ts"
 import { queueKeys } from "../../format/messages.ts"
-import { findShapes, isQueue, readsAtOnce } from "./collections.ts"
+import { findShapes, isStoredQueue, readsAtOnce } from "./collections.ts"
 import { type Count, countKeys, countMax, rangeOfState } from "./counts.ts"
 import { makeKeyBudget, type OldestWaiting, oldestWaiting } from "./oldestWaiting.ts"
 import { findFailures, type QueueFailures } from "./queueFailures.ts"
@@ -50,7 +50,7 @@ export const progressOf = Effect.fnUntraced(function* (
 
 /** Returns the names of all queues in ascending order. */
 export const queueNames = Effect.fnUntraced(function* (reads: Reads): Effect.fn.Return<ReadonlyArray<string>, KvError> {
-  const queues = yield* Effect.filter(yield* findShapes(reads), ([name, shape]) => isQueue(reads, name, shape), {
+  const queues = yield* Effect.filter(yield* findShapes(reads), ([name, shape]) => isStoredQueue(reads, name, shape), {
     concurrency: readsAtOnce
   })
   return queues.map(([name]) => name)

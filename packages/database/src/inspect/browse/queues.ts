@@ -14,7 +14,7 @@ import {
   scheduleNameOf
 } from "../../format/messages.ts"
 import { shown, textOf } from "../../format/shown.ts"
-import { collectionNamed, isQueue } from "./collections.ts"
+import { collectionNamed, isStoredQueue } from "./collections.ts"
 import { countMessages, rangeOfState } from "./counts.ts"
 import { GroupSearch } from "./GroupSearch.ts"
 import { findFailures } from "./queueFailures.ts"
@@ -44,7 +44,7 @@ const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(r
 
 /** Fails unless `name` is a queue. Returns the current time of the database. */
 export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
-  if (yield* isQueue(reads, name, yield* collectionNamed(reads, name))) return queueMsOf(yield* reads.timestamp)
+  if (yield* isStoredQueue(reads, name, yield* collectionNamed(reads, name))) return queueMsOf(yield* reads.timestamp)
   return yield* invalidArgument(`${shown(name)} is a collection, not a queue`)
 })
 

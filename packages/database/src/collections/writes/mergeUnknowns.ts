@@ -1,0 +1,123 @@
+/**
+ * The rare case of a `put`: its value or the stored row has parts that the schema does not know, because another
+ * version of the program has written them. Such a value is merged with the stored row inside the transaction. Until
+ * then the write keeps a copy, because the program can change its value.
+ */
+
+import { mapKey } from "@reefkv/wire"
+import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import { unpackKey } from "../../format/key.ts"
+import { join, type Row } from "../../format/layout.ts"
+import { decodeValue } from "../../format/values.ts"
+import type { Schema } from "../../schemas/libraries/Part.ts"
+import { isFields } from "../../schemas/structure/Fields.ts"
+import { inputOutlineOf } from "../../schemas/structure/inputOutlineOf.ts"
+import { declaredPartOf } from "../../schemas/unknownFields/hidden.ts"
+import { mayHaveUnknowns } from "../../schemas/unknownFields/quickChecks.ts"
+import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
+import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"
+import { awaited, run, type Steps } from "../../schemas/validation/steps.ts"
+import { validatedNow } from "../../schemas/validation/validated.ts"
+import { baseOf, withBaseOf } from "../../schemas/values/bases.ts"
+import { isEqual, orElse } from "../../schemas/values/compare.ts"
+import { takenCopyOf } from "../../schemas/values/copies.ts"
+import { objectsIn } from "../../schemas/values/leaves.ts"
+import type { PackedRow, PutValue } from "../rows/PackedRows.ts"
+import { valueWithTimes } from "../rows/readValue.ts"
+import type { RowEncoder } from "./RowEncoder.ts"
+
+interface Unknowns {
+  /** The value without its surplus: the undeclared top-level fields, which can be large, and are rarely stored. */
+  readonly declared: unknown
+  /** A deep copy of `declared`. Undefined if no part of it can come from a stored row. */
+  readonly declaredCopy: unknown
+}
+
+/** Returns undefined if the value can be validated and encoded without the stored row. */
+export const unknownsOf = (schema: Schema, value: unknown, isInsert: boolean): Unknowns | undefined => {
+  const declared = withoutSurplus(schema, value)
+  const declaredCopy = mayHoldStored(schema, declared) ? takenCopyOf(declared) : undefined
+  const hasUnknowns = isInsert ? hasReadParts(declaredCopy) : declaredCopy !== undefined || !Object.is(declared, value)
+  return hasUnknowns ? { declared, declaredCopy } : undefined
+}
+
+/** Whether an object in the value was returned by a read. */
+const hasReadParts = (value: unknown): boolean => [...objectsIn(value)].some(baseOf)
+
+interface Put extends Pick<RowEncoder, "definition"> {
+  readonly details: CollectionErrorDetails
+  readonly encode: (output: unknown) => Uint8Array
+  readonly isInsert: boolean
+}
+
+/** Validates the value, and decides how much of it must be kept for the merge. */
+export function* checkedWithUnknowns(put: Put, value: unknown, { declared, declaredCopy }: Unknowns): Steps<PutValue> {
+  const { schema } = put.definition
+  // The surplus is not copied yet, because a schema that does not strip it usually refuses it.
+  const withSurplus = isFields(value)
+    ? withBaseOf(value, { ...value, ...Object(declaredCopy ?? takenCopyOf(declared)) })
+    : declaredCopy
+  let output: unknown
+  try {
+    output = yield* awaited(validatedNow(schema, value, put.details, (one) => one))
+  } catch (error) {
+    // The schema may refuse only what the stored row has too, so the refusal waits until that row has been read.
+    if (!(error instanceof CollectionError) || withSurplus === undefined) throw error
+  }
+  const isSurplusStripped = output !== undefined && Object.is(withoutSurplus(schema, output), output)
+  if (!isSurplusStripped) return yield* toBeMerged(put, takenCopyOf(withSurplus) ?? withSurplus, output)
+  if (hasNestedUnknowns(schema, declaredCopy, output)) return yield* toBeMerged(put, declaredCopy, output)
+  return { output, encoded: put.encode(output) }
+}
+
+/** An unknown library shows unknown parts only by removing them. If it has not, it need not run again in the write. */
+const hasNestedUnknowns = (schema: Schema, input: unknown, output: unknown): boolean =>
+  input !== undefined && (inputOutlineOf(schema) !== undefined || !isEqual(input, output) || hasReadParts(input))
+
+const noBytes = new Uint8Array()
+
+/** Leaves the result to `merge`, which gets the stored row. An insert has no such row, and is merged at once. */
+function* toBeMerged(put: Put, retained: unknown, output: unknown): Steps<PutValue> {
+  const { definition, details, encode } = put
+  if (put.isInsert) {
+    const result = yield* writtenOver(definition, undefined, retained, details)
+    return { output: result, encoded: encode(result) }
+  }
+  const encoded = orElse(() => encode(output ?? retained), noBytes)
+  return { output: output ?? retained, encoded, retained, merge: mergeOf(put, retained) }
+}
+
+/** A separate function, because its closure lives until the commit, and must retain nothing else of the value. */
+const mergeOf =
+  ({ definition, details, encode }: Put, retained: unknown) =>
+  async (stored: unknown, key: Uint8Array): Promise<Uint8Array> => {
+    // A row that was read at another key brings its own undeclared fields, so it takes none from the row that it replaces.
+    const { schema, storedKey } = baseOf(retained)?.source ?? {}
+    const isMoved = schema === definition.schema && storedKey !== undefined && storedKey !== mapKey(key)
+    const input = takenCopyOf(retained) ?? retained
+    return encode(await run(writtenOver(definition, isMoved ? undefined : stored, input, details)))
+  }
+
+/** Returns the encoded value that a put stores over the row `previous`. */
+export const encodedOver = async (
+  writer: RowEncoder,
+  row: PackedRow,
+  previous: Row | undefined
+): Promise<Uint8Array> => {
+  const { definition, encode, rows } = writer
+  const { encoded, packed, merge } = row
+  const key = join(rows, packed)
+  let stored: unknown
+  try {
+    stored = previous && (await valueWithTimes(definition, previous, key, writer.access.shapes))
+  } catch (error) {
+    // A put may replace a row whose migration fails.
+    if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error
+  }
+  if (merge !== undefined) return merge(stored, key)
+  if (stored === undefined || !mayHaveUnknowns(definition.schema, stored)) return encoded
+  const details = { collection: definition.name, key: unpackKey(packed, definition.keyTypes) }
+  // The output becomes the input here, and a strict object would refuse its computed fields.
+  const input = declaredPartOf(definition.schema, decodeValue(encoded))
+  return encode(await run(writtenOver(definition, stored, input, details)), details)
+}
