@@ -37,7 +37,7 @@ const cursorsOf = (definition: AnyCollection, terms: ReadonlyArray<Term> | undef
   return {
     scope,
     after,
-    sortKeyOf: ([key]) => key.subarray(rows.length),
+    sortKeyOf: ({ key }) => key.subarray(rows.length),
     positionOf: (packed) => ({ parts: [], key: join(rows, packed) })
   }
 }
@@ -81,7 +81,7 @@ export class FindQuery implements RowQuery {
   }
 
   sortKeyOf(keyed: Keyed): Uint8Array {
-    return this.cursors().sortKeyOf([keyed[0], undefined, undefined, positionOf(this.terms, keyed).parts])
+    return this.cursors().sortKeyOf({ key: keyed.key, sortValues: positionOf(this.terms, keyed).parts })
   }
 
   async open(view: CountReader, after: Uint8Array | undefined, hasTotal = false): Promise<RowFinder> {

@@ -155,7 +155,7 @@ export class OrderedRows {
   }
 
   private rangeAfterLastRead({ lastRead, order, remaining, source }: Walk): Range {
-    const { 0: key, 2: sortKey } = lastRead as Listed
+    const { key, sortKey } = lastRead as Listed
     const keyInSource = sortKey === undefined ? key : join(this.reader.startOf(source.path, []), sortKey)
     return rangeAfter(remaining, keyInSource, order.reverse)
   }

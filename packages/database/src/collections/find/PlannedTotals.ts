@@ -6,7 +6,7 @@ import { mapKey } from "@reefkv/wire"
 import { type Selection, unlimited } from "../lists/selectRows.ts"
 import type { Position } from "../ordering/FirstRows.ts"
 import type { Term } from "../ordering/terms.ts"
-import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { type Listed, type Pages, type RowFinder, withRows } from "../queries/Query.ts"
 import { OrderedRows } from "./OrderedRows.ts"
 import {
   fewRows,
@@ -26,12 +26,10 @@ import { fixedValueOf, type Source } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { betterPlanIn, plannedIfLong, type Trial } from "./Trial.ts"
 
-const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder => ({
-  ...finder,
-  rows: async function* (limit) {
-    for await (const page of finder.rows(limit)) yield page.filter(([key]) => !keys.has(mapKey(key)))
-  }
-})
+const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder =>
+  withRows(finder, async function* (limit) {
+    for await (const page of finder.rows(limit)) yield page.filter(({ key }) => !keys.has(mapKey(key)))
+  })
 
 /** Returns the number of rows that a sort has matched. */
 export const totalOf = async (sort: RowFinder): Promise<number> => (await sort.total?.()) as number
@@ -138,7 +136,7 @@ export class PlannedTotals {
     const { selection } = this
     const { where: given } = selection
     const keys = new Set(given && accepted.map(({ key }) => mapKey(key)))
-    const where = given && ((listed: Listed) => keys.has(mapKey(listed[0])) || given(listed))
+    const where = given && ((listed: Listed) => keys.has(mapKey(listed.key)) || given(listed))
     return this.walkAll(source, { ...selection, where })
   }
 
@@ -161,7 +159,7 @@ export class PlannedTotals {
     try {
       for await (const page of rows.unsorted(source, plansLate ? plannedIfLong(source, first, choose) : first)) {
         const mayChange = plansLate ? yielded.size + page.length <= fewRows : rows.trial?.hasEnded === false
-        if (mayChange) for (const [key] of page) yielded.add(mapKey(key))
+        if (mayChange) for (const { key } of page) yielded.add(mapKey(key))
         yield page
       }
     } catch (error) {

@@ -17,7 +17,7 @@ import type { SourceReader } from "./SourceReader.ts"
  * Returns the row's position in the sort order. If the row carries no sort values, they are decoded from its stored
  * fields. `withSortValues` omits the values only where that is correct.
  */
-export const positionOf = (terms: ReadonlyArray<Term>, { 0: key, 1: row, 3: parts }: Keyed): Position => {
+export const positionOf = (terms: ReadonlyArray<Term>, { key, row, sortValues: parts }: Keyed): Position => {
   if (parts !== undefined || row === undefined || terms.length === 0) return { parts: parts ?? [], key }
   const value = decodeValue(row.encoded)
   const fields = typeof value === "object" && value !== null ? value : {}
@@ -60,11 +60,12 @@ export class Positions {
    * Attaches the sort values to the row if a function or the schema may supply them. Sort values that are plain stored
    * fields are decoded later, because most rows never need them.
    */
-  withSortValues(row: Listed): Listed | Promise<Listed> {
+  withSortValues(listed: Listed): Listed | Promise<Listed> {
     const { definition, shapes } = this.reader
-    if (this.terms.length === 0 || (this.mayOmitValues && row[1].version === definition.migrations.length)) return row
+    if (this.terms.length === 0 || (this.mayOmitValues && listed.row.version === definition.migrations.length))
+      return listed
     this.sortValues ??= new ColumnReader(shapes, definition, this.terms)
-    return withValuesOf(this.sortValues, row)
+    return withValuesOf(this.sortValues, listed)
   }
 
   /** Returns the row's values in the columns by which the source provides the query's order. */
@@ -75,9 +76,9 @@ export class Positions {
 
   isTied(a: Listed, b: Listed): boolean {
     if (!this.tiesByEntries) return areEqual(this.columnsOf(a), this.columnsOf(b))
-    const [one, other] = [a[2] as Uint8Array, b[2] as Uint8Array]
-    if (one.length - a[0].length !== other.length - b[0].length) return false
-    const keyLength = a[0].length - sharedRowsOf(this.reader.definition.name).length
+    const [one, other] = [a.sortKey as Uint8Array, b.sortKey as Uint8Array]
+    if (one.length - a.key.length !== other.length - b.key.length) return false
+    const keyLength = a.key.length - sharedRowsOf(this.reader.definition.name).length
     for (let at = one.length - keyLength - 1; at >= 0; at--) if (one[at] !== other[at]) return false
     return true
   }
@@ -117,7 +118,8 @@ export class Positions {
 const areEqual = (a: ReadonlyArray<Part>, b: ReadonlyArray<Part>): boolean =>
   a.every((part, at) => compareParts(part, b[at] as Part) === 0)
 
-const withValuesOf = (reader: ColumnReader, row: Listed): Listed | Promise<Listed> => {
-  const complete = (): Listed => [row[0], row[1], row[2], reader.parts(row[0])]
-  return reader.read(row)?.then(complete) ?? complete()
+const withValuesOf = (reader: ColumnReader, listed: Listed): Listed | Promise<Listed> => {
+  const { key, row, sortKey } = listed
+  const complete = (): Listed => ({ key, row, sortKey, sortValues: reader.parts(key) })
+  return reader.read(listed)?.then(complete) ?? complete()
 }

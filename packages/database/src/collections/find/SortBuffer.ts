@@ -58,7 +58,7 @@ export class SortBuffer {
   /** Adds a page of rows. Their bytes are copied, because a view would keep the whole page in memory. */
   async add(page: ReadonlyArray<Listed>): Promise<void> {
     for (const listed of page) {
-      const { 0: key, 1: row } = listed
+      const { key, row } = listed
       let parts: Position["parts"] = []
       try {
         const reading = this.sortValues.read(listed)
@@ -103,7 +103,7 @@ export class SortBuffer {
     const found: Array<Listed> = []
     for (const { key, row: copy } of page) {
       const row = copy ?? stored.next().value
-      if (row !== undefined) found.push([key, row])
+      if (row !== undefined) found.push({ key, row })
     }
     return found
   }

@@ -18,10 +18,9 @@ export class Ties {
   }
 
   add(listed: Listed): void {
-    const { 1: stored } = listed
     // The new row's size is added only after this check, so that a single large row does not cause a separate search.
     this.areTooMany = this.rows.push(listed) > tiesMax || this.bytes > pageBytesMax
-    this.bytes += stored.encoded.length
+    this.bytes += listed.row.encoded.length
   }
 
   /** Removes and returns all rows. */

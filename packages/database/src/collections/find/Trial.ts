@@ -9,7 +9,7 @@
 import { mapKey } from "@reefkv/wire"
 import type { Selection } from "../lists/selectRows.ts"
 import { keptMax } from "../ordering/order.ts"
-import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { type Listed, type Pages, type RowFinder, withRows } from "../queries/Query.ts"
 import { fewRows, type Plan } from "./plan.ts"
 import type { Source } from "./Source.ts"
 
@@ -43,9 +43,8 @@ export const betterPlanIn = (error: unknown): Plan => {
  * Wraps a finder so that `choose` plans the query only once the source has yielded more than `fewRows` rows. Throws
  * BetterPlanFound if that plan uses another source. Used for queries that may use estimates from the start.
  */
-export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => Promise<Plan>): RowFinder => ({
-  ...finder,
-  rows: async function* (limit) {
+export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => Promise<Plan>): RowFinder =>
+  withRows(finder, async function* (limit) {
     let count = 0
     for await (const page of finder.rows(limit)) {
       if (count <= fewRows && count + page.length > fewRows) {
@@ -55,8 +54,7 @@ export const plannedIfLong = (source: Source, finder: RowFinder, choose: () => P
       count += page.length
       yield page
     }
-  }
-})
+  })
 
 export class Trial {
   hasEnded = false
@@ -91,7 +89,7 @@ export class Trial {
    */
   remembering(where: NonNullable<Selection["where"]>): Selection["where"] {
     return (listed) => {
-      const key = mapKey(listed[0])
+      const key = mapKey(listed.key)
       const result = this.results.get(key) ?? where(listed)
       if (!this.hasEnded) this.results.set(key, result)
       return result
@@ -100,7 +98,7 @@ export class Trial {
 
   /** Wraps a finder so that `review` runs between two pages once it is due. */
   watching(finder: RowFinder): RowFinder {
-    return { ...finder, rows: (limit) => this.reviewed(finder.rows(limit)) }
+    return withRows(finder, (limit) => this.reviewed(finder.rows(limit)))
   }
 
   get isDue(): boolean {

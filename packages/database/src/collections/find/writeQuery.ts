@@ -53,7 +53,7 @@ const membershipOf = ({ access: { shapes }, conditions, definition, position, te
   const isAfterCursor: Finder["has"] = async (listed) => {
     if (position === undefined) return true
     if (terms.length > 0) await sortValues.read(listed)
-    return comparePositions(terms, { key: listed[0], parts: sortValues.parts(listed[0]) }, position) > 0
+    return comparePositions(terms, { key: listed.key, parts: sortValues.parts(listed.key) }, position) > 0
   }
   return rowTestOf(shapes, definition, [...conditions.values()], isAfterCursor) ?? isAfterCursor
 }

@@ -117,7 +117,7 @@ export class ListWrite {
   }
 
   private keeps(listed: Listed): boolean | Promise<boolean> {
-    return !this.overtaken.has(mapKey(listed[0])) && (this.where?.(listed) ?? true)
+    return !this.overtaken.has(mapKey(listed.key)) && (this.where?.(listed) ?? true)
   }
 
   private async waitIfAny(pagesIn: (view: KvSnapshot) => Pages<Listed>): Promise<void> {
@@ -144,7 +144,9 @@ const isInvalidArgument = (error: unknown): boolean => error instanceof KvError 
 const rowsAt = async function* (view: KvSnapshot, all: ReadonlyArray<Uint8Array>): Pages<Listed> {
   for (let at = 0; at < all.length; at += smallReadMax) {
     const keys = all.slice(at, at + smallReadMax)
-    yield (await read(view, keys)).flatMap((bytes, i): Array<Listed> => (bytes ? [[keys[i]!, decodeRow(bytes)]] : []))
+    yield (await read(view, keys)).flatMap(
+      (bytes, i): Array<Listed> => (bytes ? [{ key: keys[i]!, row: decodeRow(bytes) }] : [])
+    )
   }
 }
 

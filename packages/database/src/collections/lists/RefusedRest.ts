@@ -19,7 +19,7 @@ export class RefusedRest {
 
   /** Adds the keys of the rows. Throws `refusal` if the keys exceed the limits of a transaction. */
   add(rows: ReadonlyArray<Listed>): void {
-    for (const [key] of rows) {
+    for (const { key } of rows) {
       // Copy the key, because it can be a view that keeps its whole page in memory.
       this.keys.push(new Uint8Array(key))
       this.bytes += key.length

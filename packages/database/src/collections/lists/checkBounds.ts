@@ -25,7 +25,7 @@ export const boundTypeOf = (value: unknown): string =>
 /** Returns the types of a field or path in a row. */
 const typesAt = async (
   definition: AnyCollection,
-  [key, row]: Listed,
+  { key, row }: Listed,
   field: string
 ): Promise<ReadonlyArray<string>> => {
   let value: unknown

@@ -52,7 +52,7 @@ export const sortedCursors = (
   return {
     scope,
     after: sortKeyOfCursor(collection, scope, cursor, (sortKey) => positionOf(sortKey) !== undefined),
-    sortKeyOf: ({ 0: key, 3: parts = [] }) => packPosition(collection, { key, parts }),
+    sortKeyOf: ({ key, sortValues = [] }) => packPosition(collection, { key, parts: sortValues }),
     positionOf
   }
 }
@@ -148,13 +148,16 @@ export const sortedFinder = (
       for await (const page of pagesOfFirst(sort, scan, limit)) {
         const keys = page.map(({ key }) => key)
         const rows = await readRows(view, keys)
-        yield page.flatMap(({ key, parts }, i): Array<Listed> => (rows[i] ? [[key, rows[i], undefined, parts]] : []))
+        yield page.flatMap(
+          ({ key, parts }, i): Array<Listed> =>
+            rows[i] ? [{ key, row: rows[i], sortKey: undefined, sortValues: parts }] : []
+        )
       }
     },
     keys: async (limit) =>
       (async function* () {
         for await (const page of pagesOfFirst(sort, scan, limit))
-          yield page.map(({ key, parts }): Keyed => [key, undefined, undefined, parts])
+          yield page.map(({ key, parts }): Keyed => ({ key, row: undefined, sortKey: undefined, sortValues: parts }))
       })(),
     count: async (limit) => {
       // Without a cursor, the count does not depend on the order, so no sort is needed.

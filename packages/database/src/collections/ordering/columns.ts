@@ -113,14 +113,14 @@ export class ColumnReader {
         const listed = page[i]!
         const reading = this.read(listed)
         if (reading !== undefined) await reading
-        visit(listed[0], listed[1].encoded.length)
+        visit(listed.key, listed.row.encoded.length)
       }
       afterPage?.()
     }
   }
 
   /** Fills `values`. Returns a promise only if the schema is asynchronous. */
-  read({ 0: key, 1: row }: Listed): Promise<void> | undefined {
+  read({ key, row }: Listed): Promise<void> | undefined {
     if (row.version === this.definition.migrations.length && this.tryPick(row.encoded)) {
       if (this.nested.length > 0) this.followPaths(key)
       return undefined

@@ -8,22 +8,24 @@ import type { Range, Row } from "../../format/layout.ts"
 import type { Scope } from "../keys/cursors.ts"
 import type { Search } from "./Search.ts"
 
-/**
- * A found row, possibly without its value. `key` is the row's stored key. `sortKey` is the position that a cursor
- * holds, if that differs from the row's key.
- */
-export type Keyed = readonly [
-  key: Uint8Array,
-  row?: Row | undefined,
-  sortKey?: Uint8Array | undefined,
-  sortValues?: SortValues
-]
-export type Listed = readonly [key: Uint8Array, row: Row, sortKey?: Uint8Array | undefined, sortValues?: SortValues]
-/**
- * The values of the sort terms. Rows of a list with `sort` carry these values instead of an encoded sort key, because
- * only the last row needs to be encoded as a cursor.
- */
-type SortValues = ReadonlyArray<KeyPart | null>
+/** A found row, possibly without its value. */
+export interface Keyed {
+  /** The row's stored key. */
+  readonly key: Uint8Array
+  readonly row?: Row | undefined
+  /** The position that a cursor holds, if that differs from the row's key. */
+  readonly sortKey?: Uint8Array | undefined
+  /**
+   * The values of the sort terms. Rows of a list with `sort` carry these values instead of an encoded sort key, because
+   * only the last row needs to be encoded as a cursor.
+   */
+  readonly sortValues?: ReadonlyArray<KeyPart | null>
+}
+
+/** A found row with its value. Write the properties in the order of `Keyed`, so that scans meet few hidden classes. */
+export interface Listed extends Keyed {
+  readonly row: Row
+}
 
 export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
 
@@ -54,6 +56,14 @@ const unknown = async (): Promise<undefined> => undefined
 
 /** The other methods of a finder that can answer only by reading its rows. */
 export const byRowsOnly: Pick<RowFinder, "count" | "keys" | "skip"> = { keys: unknown, count: unknown, skip: unknown }
+
+/** Returns a finder with other `rows`. It leaves out the optional methods, whose answers would bypass those rows. */
+export const withRows = (finder: RowFinder, rows: RowFinder["rows"]): RowFinder => ({
+  rows,
+  keys: (limit) => finder.keys(limit),
+  count: (limit) => finder.count(limit),
+  skip: (count) => finder.skip(count)
+})
 
 /** The finder of a list that supports `update`, `patch` and `delete`. */
 export interface Finder extends RowFinder {

@@ -83,7 +83,7 @@ export const queryByAny = (
     searches,
     open: async (view, after) => {
       const { hasPaths, index, isLiteral } = await storedIndexOf(shapes, view, whole)
-      const has = async ([key, row]: Listed): Promise<boolean> => {
+      const has = async ({ key, row }: Listed): Promise<boolean> => {
         const packed = key.subarray(rows.length)
         const value = await valueWithTimes(definition, row, key, shapes)
         return sortKeysOf(collection, { field: whole.name, isLiteral }, value, packed).some((sortKey) =>
@@ -183,7 +183,7 @@ const rowsInIndex = async function* (opened: Opened, limit: number): Pages<Liste
       for (const [i, row] of (await readRows(view, stored, size)).entries()) {
         const key = stored[i]!
         const isSure = !hasPaths && (gaps.size === 0 || !gaps.has(mapKey(next[i]!)))
-        if (row !== undefined && (isSure || (await has([key, row])))) found.push([key, row])
+        if (row !== undefined && (isSure || (await has({ key, row })))) found.push({ key, row })
         else passed += 1
       }
       yield found
@@ -205,7 +205,7 @@ const finderInIndex = (opened: Opened): Finder => {
     return (async function* () {
       const merging = mergedEntries(opened, limit, expired)
       for (let next = await merging.next(); next.length > 0; next = await merging.next())
-        yield next.map((packed): Keyed => [join(rows, packed)])
+        yield next.map((packed): Keyed => ({ key: join(rows, packed), row: undefined }))
     })()
   }
   const skip: Finder["skip"] = async (count) => {
@@ -218,7 +218,7 @@ const finderInIndex = (opened: Opened): Finder => {
       await slices.before(page.length)
       const passed = page.slice(0, count - skipped)
       skipped += passed.length
-      after = passed.at(-1)?.[0].subarray(rows.length) ?? after
+      after = passed.at(-1)?.key.subarray(rows.length) ?? after
       if (skipped === count) break
     }
     return { skipped, rest: finderInIndex({ ...opened, after }) }

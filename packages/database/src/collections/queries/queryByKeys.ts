@@ -16,13 +16,15 @@ import { aliveKeys, skipKeys } from "./storedKeys.ts"
 export const finderOfKeys = (view: KvSnapshot, collection: string, range: Range, reverse: boolean): Finder => ({
   rows: (limit) => scanRows(view, range, limit, reverse),
   keys: (limit) =>
-    aliveKeys(view, { collection, range, limit, reverse }, (entries) => entries.map(([key]): Keyed => [key])),
+    aliveKeys(view, { collection, range, limit, reverse }, (entries) =>
+      entries.map(([key]): Keyed => ({ key, row: undefined }))
+    ),
   count: (limit) => countKeys(view, { collection, range, limit, reverse }),
   skip: async (limit) => {
     const passed = await skipKeys(view, { collection, range, limit, reverse })
     return passed && { skipped: passed.skipped, rest: finderOfKeys(view, collection, passed.rest, reverse) }
   },
-  has: ([key]) => isIn(range, key)
+  has: ({ key }) => isIn(range, key)
 })
 
 export const queryByKeys = (

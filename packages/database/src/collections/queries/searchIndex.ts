@@ -176,11 +176,11 @@ const firstPage = async (
     if (bytes === undefined || (sortKey !== undefined && !isPoint && !isIn(range, sortKey))) continue
     const row = decodeRow(bytes)
     if (Number.isFinite(row.expiresMs) && (await hasExpired(rowKeys[i]!, row, reader))) continue
-    found.push([
-      rowKeys[i]!,
+    found.push({
+      key: rowKeys[i]!,
       row,
-      sortKey ? partOfBytes(sortKey, sortKeyStart) : sortKeyIn(answer.page, i, sortKeyStart)
-    ])
+      sortKey: sortKey ? partOfBytes(sortKey, sortKeyStart) : sortKeyIn(answer.page, i, sortKeyStart)
+    })
   }
   return {
     found,
@@ -254,7 +254,7 @@ export const searchIndex = async function* (
         onRowsRead(reader, 1)
         const isAlive = row !== undefined && !(Number.isFinite(row.expiresMs) && (await hasExpired(key, row, reader)))
         if (!isAlive || (mayRepeat && !ready.gaps.has(hit) && !lowest.isLowest(hit, row))) skipped += 1
-        else if (found.push([key, row, partOfBytes(hit.sortKey, sortKeyStart)]) === wanted) break
+        else if (found.push({ key, row, sortKey: partOfBytes(hit.sortKey, sortKeyStart) }) === wanted) break
       }
       wanted -= found.length
       yield found
@@ -335,7 +335,7 @@ const hitsInRows = async (
     // backfill of this index. The scan must not yield to the event loop instead, because a commit could then fall
     // between two writes of a task that awaits the search.
     localProcess.budget?.onRows(page.length)
-    for (const [key, row] of page) {
+    for (const { key, row } of page) {
       const packed = key.subarray(rows.length)
       const value = await valueWithTimes(definition, row, key, shapes)
       const entry = lowest.of(value, packed)

@@ -41,7 +41,7 @@ export const findOrphans = (snapshot: KvSnapshot, collection: string, signal?: A
     for await (const page of scanRows(snapshot, tuplesWith(prefix), undefined)) {
       signal?.throwIfAborted()
       report.rows += page.length
-      const all = page.flatMap(([key, row]) => parentLinksOf(references, keyTypes, key.subarray(prefix.length), row))
+      const all = page.flatMap(({ key, row }) => parentLinksOf(references, keyTypes, key.subarray(prefix.length), row))
       for (let at = 0; at < all.length; at += smallReadMax) {
         const links = all.slice(at, at + smallReadMax)
         const keys = links.map(({ key }) => key)

@@ -109,7 +109,7 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
     return this.#inView(async (view) => {
       const first = await searchOne(access.shapes, view, search)
       if (first === undefined) return undefined
-      const [key, row] = first
+      const { key, row } = first
       const parts: Key = unpackKey(key, definition.keyTypes, this.#rows.length)
       const value = returnedValue(access, definition, row, key)
       return [parts as K, (value instanceof Promise ? await value : value) as O] as const

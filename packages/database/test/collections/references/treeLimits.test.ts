@@ -36,7 +36,7 @@ test.each([
   [32_768, 2_048]
 ])("a delete holds at most %d keys of %d bytes", (count, bytes) => {
   const rest = new RefusedRest(new CollectionError("has-children", "refused", { collection: "nodes" }))
-  const row = [new Uint8Array(bytes)]
+  const row = { key: new Uint8Array(bytes) }
   rest.add(new Array(count).fill(row))
   expect(() => rest.add([row])).toThrow(/^nodes: refused, .*Delete the children first/)
 })
