@@ -1,10 +1,7 @@
 /** Collections, queues, counters, locks and live queries, and the format of their keys and values. */
 
-export { type Changes, changesUnder } from "./background/changes.ts"
-export { withCaller } from "./calls/callerStack.ts"
-export { afterDeletes } from "./calls/rowsChanged.ts"
-export { checkSlowMs } from "./calls/SlowCalls.ts"
-export { type CopiedRow, inVersion, writeCopies } from "./collections/bulk/copyRows.ts"
+// The API that `reefkv` exports to users.
+
 export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./collections/contract/arguments.ts"
 export type {
   Equalities,
@@ -50,7 +47,6 @@ export type {
   WatchOptions
 } from "./collections/contract/Table.ts"
 export {
-  type AnyCollection,
   type Collection,
   type CollectionOptions,
   collection,
@@ -61,38 +57,10 @@ export {
   unchecked
 } from "./collections/definitions/Collection.ts"
 export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
-export { declaredFieldsOf, fieldsOf } from "./collections/definitions/indexEntries.ts"
-export { checkKeyFields, fieldOf, keyInOutput } from "./collections/definitions/keyFields.ts"
-export { textsWith } from "./collections/keys/bounds.ts"
-export { packedKey } from "./collections/keys/rowKeys.ts"
-export { keepIds, lockLastId } from "./collections/keys/serialIds.ts"
 export type { CounterList, CounterListOptions } from "./collections/lists/counterList.ts"
-export { findOrphans, type Orphan, type ReferenceReport } from "./collections/references/findOrphans.ts"
-export { isSelfRefusal } from "./collections/references/selfRefusals.ts"
-export { PackedRows } from "./collections/rows/PackedRows.ts"
-export { findRow } from "./collections/rows/RowStore.ts"
-export { readValue, valueToStore, valueWithTimes } from "./collections/rows/readValue.ts"
-export { manyRowsMax, writeMany } from "./collections/rows/writeMany.ts"
-export { writeRow } from "./collections/rows/writeRow.ts"
+export type { Orphan, ReferenceReport } from "./collections/references/findOrphans.ts"
 export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
-export { loadIndexCheck } from "./collections/schemaChanges/loadIndexCheck.ts"
 export { migration, type StoredValue } from "./collections/schemaChanges/migration.ts"
-export { checkFit, demandsOf, isComplete } from "./collections/shapes/fitShape.ts"
-export { refuseUnconverted } from "./collections/shapes/shapeAdditions.ts"
-export { type Shape, Shapes } from "./collections/shapes/shapes.ts"
-export {
-  indexesIn,
-  isDroppedIn,
-  readShape,
-  type ShapeChange,
-  type StoredShape,
-  updateShape,
-  withoutLockOut,
-  writeShape
-} from "./collections/shapes/storedShape.ts"
-export { UnstoredValues } from "./collections/shapes/UnstoredValues.ts"
-export { manyBytesMax } from "./collections/writes/encodeRows.ts"
-export { onWriteResult } from "./collections/writes/finalRows.ts"
 export type { AddOptions } from "./counters/counters.ts"
 export type {
   ArchiveAccess,
@@ -104,40 +72,71 @@ export type {
   RestoreOptions,
   S3Credentials
 } from "./database/BackupCalls.ts"
-export { compoundWriteOf } from "./database/compoundWrite.ts"
 export type { Database, DatabaseTransaction } from "./database/Database.ts"
+export {
+  CollectionError,
+  type CollectionErrorReason,
+  KvError,
+  type KvErrorCode,
+  type KvErrorReason
+} from "./errors/errors.ts"
+export type { BackupStatus } from "./events/BackupStatus.ts"
+export type { DatabaseEvent } from "./events/events.ts"
+export type { IndexFields } from "./format/indexPaths.ts"
+export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "./format/key.ts"
+export type { IndexFault, IndexReport } from "./inspect/check/IndexReport.ts"
+export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
+export type { LiveOptions } from "./live/LiveOptions.ts"
+export type { Lease, LockOptions } from "./locks/lock.ts"
+export type { PurgeOptions, QueuedMessage } from "./queues/administration/backlog.ts"
+export type { DeadLetter } from "./queues/administration/deadLetters.ts"
+export type { DeleteGroupOptions } from "./queues/administration/deleteGroup.ts"
+export type { HeldGroup, HungHandler, QueueStatus } from "./queues/administration/pausing.ts"
+export type { ConsumeOptions, Consumer } from "./queues/consuming/consume.ts"
+export { type Queue, type QueueOptions, queue } from "./queues/definitions/queue.ts"
+export { UnrecoverableError } from "./queues/definitions/UnrecoverableError.ts"
+export type { Job } from "./queues/jobs/Attempt.ts"
+export type { QueueAccess } from "./queues/QueueAccess.ts"
+export type { RepeatingJob, RepeatOptions } from "./queues/schedules/schedules.ts"
+export type { QueueSender, QueueWriter, SendOptions } from "./queues/sending/send.ts"
+export type { QueueCounts } from "./queues/stored/counts.ts"
+export type { FieldStep } from "./schemas/migrations/fieldSteps.ts"
+export type { Migration, ReversibleMigration } from "./schemas/migrations/upgraded.ts"
+export type { Duration } from "./time/duration.ts"
+
+// What `reefkv` needs to open a database, and to build its adapters on one.
+
+export { type Changes, changesUnder } from "./background/changes.ts"
+export { afterDeletes } from "./calls/rowsChanged.ts"
+export { checkSlowMs } from "./calls/SlowCalls.ts"
+export { textsWith } from "./collections/keys/bounds.ts"
+export { packedKey } from "./collections/keys/rowKeys.ts"
+export { loadIndexCheck } from "./collections/schemaChanges/loadIndexCheck.ts"
+export { compoundWriteOf } from "./database/compoundWrite.ts"
 export { embeddedOf, type Host, hostOf } from "./database/internals.ts"
 export { clusterLeaseMs, embeddedLeaseMs } from "./database/leases.ts"
 export { loadChanges } from "./database/loadChanges.ts"
 export { makeDatabase } from "./database/makeDatabase.ts"
 export type { CatchUp } from "./database/standby.ts"
 export { codeOf } from "./errors/codeOf.ts"
-export {
-  CollectionError,
-  type CollectionErrorReason,
-  errorIn,
-  isHalfRestored,
-  KvError,
-  type KvErrorCode,
-  type KvErrorReason
-} from "./errors/errors.ts"
+export { errorIn, isHalfRestored } from "./errors/errors.ts"
 export { refuseOldNode, whyNodeIsTooOld } from "./errors/oldNode.ts"
-export type { BackupStatus } from "./events/BackupStatus.ts"
-export { type DatabaseEvent, guarded, listenerOf, makeWarn, type OnEvent, print } from "./events/events.ts"
+export { guarded, listenerOf, makeWarn, type OnEvent, print } from "./events/events.ts"
+export { isTransient } from "./live/isTransient.ts"
+export { defaultLease } from "./queues/consuming/consume.ts"
+export type { Messages } from "./queues/definitions/queue.ts"
+export { loadCronLibrary } from "./queues/schedules/cron.ts"
+export { PageSize, pageBytesMax } from "./store/PageSize.ts"
+export { areTimersFaked, type Clock, makeClock, makeRealClock, realClock, timerMsMax } from "./time/Clock.ts"
+export { millisOf, msMax } from "./time/duration.ts"
+
+// The bytes of keys and values.
+
 export { kindOf, valueLimits } from "./format/Copier.ts"
 export { withFoldGuard, withoutFoldGuard } from "./format/foldsInShape.ts"
 export { lacksField } from "./format/gaps.ts"
 export { storedEntriesOf } from "./format/indexEntries.ts"
-export type { IndexFields } from "./format/indexPaths.ts"
-export {
-  type KeyOf,
-  type KeyPart,
-  type KeyPartType,
-  type PrefixOf,
-  packKey,
-  tupleLength,
-  unpackKey
-} from "./format/key.ts"
+export { packKey, tupleLength, unpackKey } from "./format/key.ts"
 export { laneOf, priorityStep } from "./format/lanes.ts"
 export {
   allIndexesOf,
@@ -166,6 +165,9 @@ export { whyUnknownShape } from "./format/shapeVersion.ts"
 export { describeKey, shown, shownPath, textOf } from "./format/shown.ts"
 export { msOf } from "./format/timestamps.ts"
 export { copyOf, decodeValue, encodeValue } from "./format/values.ts"
+
+// Reading and checking stored data without a definition, for `ctl` and the dashboard.
+
 export {
   type Backfill,
   type CollectionInfo,
@@ -204,30 +206,42 @@ export { sourceInFull, sourceLine } from "./inspect/browse/sourceText.ts"
 export type { StoredMessage } from "./inspect/browse/storedMessage.ts"
 export { type StoredRow, unlessForeign } from "./inspect/browse/storedRow.ts"
 export { compareIndexes } from "./inspect/check/compareIndexes.ts"
-export type { IndexFault, IndexReport } from "./inspect/check/IndexReport.ts"
 export { Suspects } from "./inspect/check/Suspects.ts"
-export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
-export { isTransient } from "./live/isTransient.ts"
-export type { LiveOptions } from "./live/LiveOptions.ts"
-export type { Lease, LockOptions } from "./locks/lock.ts"
-export type { PurgeOptions, QueuedMessage } from "./queues/administration/backlog.ts"
-export type { DeadLetter } from "./queues/administration/deadLetters.ts"
-export type { DeleteGroupOptions } from "./queues/administration/deleteGroup.ts"
-export type { HeldGroup, HungHandler, QueueStatus } from "./queues/administration/pausing.ts"
-export { type ConsumeOptions, type Consumer, defaultLease } from "./queues/consuming/consume.ts"
-export { type Messages, type Queue, type QueueOptions, queue } from "./queues/definitions/queue.ts"
-export { UnrecoverableError } from "./queues/definitions/UnrecoverableError.ts"
-export type { Job } from "./queues/jobs/Attempt.ts"
-export type { QueueAccess } from "./queues/QueueAccess.ts"
-export { loadCronLibrary } from "./queues/schedules/cron.ts"
-export type { RepeatingJob, RepeatOptions } from "./queues/schedules/schedules.ts"
-export type { QueueSender, QueueWriter, SendOptions } from "./queues/sending/send.ts"
+
+// The parts with which `ctl` and `sql` read and write rows without a table.
+
+export { withCaller } from "./calls/callerStack.ts"
+export { type CopiedRow, inVersion, writeCopies } from "./collections/bulk/copyRows.ts"
+export type { AnyCollection } from "./collections/definitions/Collection.ts"
+export { declaredFieldsOf, fieldsOf } from "./collections/definitions/indexEntries.ts"
+export { checkKeyFields, fieldOf, keyInOutput } from "./collections/definitions/keyFields.ts"
+export { keepIds, lockLastId } from "./collections/keys/serialIds.ts"
+export { findOrphans } from "./collections/references/findOrphans.ts"
+export { isSelfRefusal } from "./collections/references/selfRefusals.ts"
+export { PackedRows } from "./collections/rows/PackedRows.ts"
+export { findRow } from "./collections/rows/RowStore.ts"
+export { readValue, valueToStore, valueWithTimes } from "./collections/rows/readValue.ts"
+export { manyRowsMax, writeMany } from "./collections/rows/writeMany.ts"
+export { writeRow } from "./collections/rows/writeRow.ts"
+export { checkFit, demandsOf, isComplete } from "./collections/shapes/fitShape.ts"
+export { refuseUnconverted } from "./collections/shapes/shapeAdditions.ts"
+export { type Shape, Shapes } from "./collections/shapes/shapes.ts"
+export {
+  indexesIn,
+  isDroppedIn,
+  readShape,
+  type ShapeChange,
+  type StoredShape,
+  updateShape,
+  withoutLockOut,
+  writeShape
+} from "./collections/shapes/storedShape.ts"
+export { UnstoredValues } from "./collections/shapes/UnstoredValues.ts"
+export { manyBytesMax } from "./collections/writes/encodeRows.ts"
+export { onWriteResult } from "./collections/writes/finalRows.ts"
 export { clockOffsetOf } from "./queues/stored/clockOffsetOf.ts"
-export type { QueueCounts } from "./queues/stored/counts.ts"
 export { partOf } from "./schemas/libraries/libraries.ts"
 export { memoized, pathOf } from "./schemas/libraries/Part.ts"
-export type { FieldStep } from "./schemas/migrations/fieldSteps.ts"
-export type { Migration, ReversibleMigration } from "./schemas/migrations/upgraded.ts"
 export { isFields } from "./schemas/structure/Fields.ts"
 export { inputOutlineOf } from "./schemas/structure/inputOutlineOf.ts"
 export { anything, elementIn, fieldIn, type Option, type Outline, variantsOf } from "./schemas/structure/Outline.ts"
@@ -236,7 +250,4 @@ export { isUnchecked, outputOfField, outputPartOf, type Schema } from "./schemas
 export { statedOutputsOf } from "./schemas/structure/statedOutputs.ts"
 export { encoded } from "./schemas/validation/validated.ts"
 export { isEqual } from "./schemas/values/compare.ts"
-export { PageSize, pageBytesMax } from "./store/PageSize.ts"
 export { hasExpired, held, readPage, rowIn, scanRows } from "./store/storedRows.ts"
-export { areTimersFaked, type Clock, makeClock, makeRealClock, realClock, timerMsMax } from "./time/Clock.ts"
-export { type Duration, millisOf, msMax } from "./time/duration.ts"
