@@ -12,7 +12,7 @@ test("each name is defined in its linked file", () => {
   const links = [...walk.matchAll(/\[`(\w+)`\]\[(\w+)\]/g)]
   expect(links).not.toBeEmpty()
   for (const [, name, label] of links) {
-    expect(sourceOf(label), name).toMatch(new RegExp(`^(export )?(const|class) ${name}\\b`, "m"))
+    expect(sourceOf(label), name).toMatch(new RegExp(`^(export )?(const|class|function\\*) ${name}\\b`, "m"))
   }
 })
 
