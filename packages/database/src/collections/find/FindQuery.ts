@@ -89,14 +89,10 @@ export class FindQuery implements RowQuery {
     if (declared.length === 0) return emptyFinder
     const meter = meterOf(view)
     if (meter !== undefined) meter.advice ??= adviceFor(definition, declared, terms).advice
-    const reader = new SourceReader(
-      access.shapes,
-      definition,
-      view,
-      access.kind === "direct" ? undefined : access.plans
-    )
+    const plans = access.kind === "direct" ? undefined : access.plans
+    const reader = new SourceReader(access.shapes, definition, view, plans)
     const input = this.inputOf(view, await reader.usable(declared), hasTotal)
-    return new PlannedFinder(reader, input, terms, selection, after && this.cursors().positionOf(after))
+    return new PlannedFinder({ reader, input, terms, selection, after: after && this.cursors().positionOf(after) })
   }
 
   async explain(view: CountReader, hasTotal: boolean): Promise<Explanation> {

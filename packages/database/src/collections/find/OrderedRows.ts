@@ -14,6 +14,7 @@ import { compareParts, type Part } from "../ordering/order.ts"
 import type { Term } from "../ordering/terms.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { equalTo, rowTestOf } from "./conditions.ts"
+import type { OpenFind } from "./OpenFind.ts"
 import { Positions, positionOf } from "./Positions.ts"
 import { type IndexColumn, ignoresCase, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
@@ -59,13 +60,7 @@ export class OrderedRows {
   private readonly selection: Selection
   private readonly slices = new TimeSlices()
 
-  constructor(
-    reader: SourceReader,
-    terms: ReadonlyArray<Term>,
-    selection: Selection,
-    after: Position | undefined,
-    wanted: number
-  ) {
+  constructor({ after, reader, selection, terms }: OpenFind, wanted: number) {
     this.reader = reader
     this.terms = terms
     this.selection = selection

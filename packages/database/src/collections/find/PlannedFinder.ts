@@ -4,10 +4,9 @@
  * it. PlannedTotals.ts computes counts, sums and other totals.
  */
 import { KvError } from "../../errors/errors.ts"
-import { type Selection, unlimited } from "../lists/selectRows.ts"
-import type { Position } from "../ordering/FirstRows.ts"
-import type { Term } from "../ordering/terms.ts"
+import { unlimited } from "../lists/selectRows.ts"
 import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
+import type { OpenFind } from "./OpenFind.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import { PlannedTotals, totalOf } from "./PlannedTotals.ts"
 import {
@@ -15,7 +14,6 @@ import {
   fewRows,
   narrowestOf,
   type Plan,
-  type PlanInput,
   planPage,
   planScan,
   rowCostOf,
@@ -23,7 +21,6 @@ import {
 } from "./plan.ts"
 import { type Replanner, replannerOf } from "./Replanner.ts"
 import type { Source } from "./Source.ts"
-import type { SourceReader } from "./SourceReader.ts"
 import { betterPlanIn, plannedIfLong } from "./Trial.ts"
 
 /** A walk compares its cost with the cost of a sort each time that its cost has grown by this factor. */
@@ -41,35 +38,21 @@ export const emptyFinder: RowFinder = {
  * Finds the rows of a `find`. This finder applies `where` and `offset` itself, so the caller must not apply them again.
  */
 export class PlannedFinder implements RowFinder {
-  private readonly reader: SourceReader
-  private readonly input: PlanInput
-  private readonly terms: ReadonlyArray<Term>
-  private readonly selection: Selection
-  private readonly after: Position | undefined
+  private readonly find: OpenFind
   /** A sort that has seen all matching rows, and so knows the total. */
   private completeSort: RowFinder | undefined
 
-  constructor(
-    reader: SourceReader,
-    input: PlanInput,
-    terms: ReadonlyArray<Term>,
-    selection: Selection,
-    after: Position | undefined
-  ) {
-    this.reader = reader
-    this.input = input
-    this.terms = terms
-    this.selection = selection
-    this.after = after
+  constructor(find: OpenFind) {
+    this.find = find
   }
 
   rows(limit: number): Pages<Listed> {
-    const planned = planPage(this.input, this.selection.offset + limit).next()
+    const planned = planPage(this.find.input, this.find.selection.offset + limit).next()
     if (planned.done !== true) return this.rowsByCounts(limit)
-    const [plan, page] = [planned.value, this.orderedRows(limit)]
-    const replanning = replannerOf(this.reader, this.input, this.terms, plan)
+    const [plan, page] = [planned.value, new OrderedRows(this.find, limit)]
+    const replanning = replannerOf(this.find, plan)
     if (replanning === undefined) return this.rowsByPlan(plan, page)
-    this.reader.adopt(replanning)
+    this.find.reader.adopt(replanning)
     return this.rowsOnTrial(plan, page, replanning.replanner)
   }
 
@@ -78,35 +61,31 @@ export class PlannedFinder implements RowFinder {
    * other queries, because their cursors need the values of a row.
    */
   async keys(limit: number): Promise<Pages<Keyed> | undefined> {
-    const { after, input, selection, terms } = this
+    const { after, input, selection, terms } = this.find
     if (terms.length > 0 || after !== undefined || selection.offset > 0 || input.hasWhere) return undefined
     const source = input.sources.find(
       ({ isSparse, order, residual }) => order?.isExact && residual.length === 0 && !isSparse
     )
-    return source && this.reader.finderOf(source).keys(limit)
+    return source && this.find.reader.finderOf(source).keys(limit)
   }
 
   async skip(): Promise<undefined> {}
 
   count(limit: number): Promise<number | undefined> {
-    return this.totals().count(limit)
+    return new PlannedTotals(this.find).count(limit)
   }
 
   total(): Promise<number> {
-    return this.completeSort === undefined ? this.totals().total() : totalOf(this.completeSort)
+    return this.completeSort === undefined ? new PlannedTotals(this.find).total() : totalOf(this.completeSort)
   }
 
   allRows(wantsOrder: boolean): Pages<Listed> | undefined {
-    return this.totals().allRows(wantsOrder)
-  }
-
-  private totals(): PlannedTotals {
-    return new PlannedTotals(this.reader, this.input, this.terms, this.selection, this.after)
+    return new PlannedTotals(this.find).allRows(wantsOrder)
   }
 
   /** Runs the first plan under a trial, which may find a better plan. */
   private async *rowsOnTrial(first: Plan, page: OrderedRows, replanner: Replanner): Pages<Listed> {
-    page.trial = replanner.trial((input) => planPage(input, this.selection.offset + page.wanted))
+    page.trial = replanner.trial((input) => planPage(input, this.find.selection.offset + page.wanted))
     try {
       yield* this.rowsByPlan(first, page, replanner)
     } catch (error) {
@@ -124,18 +103,14 @@ export class PlannedFinder implements RowFinder {
     return this.rowsByPlan(better, page, replanner)
   }
 
-  private orderedRows(limit: number): OrderedRows {
-    return new OrderedRows(this.reader, this.terms, this.selection, this.after, limit)
-  }
-
   /**
    * Runs a query whose plan depends on row counts. Most queries select few rows, so this begins to sort the narrowest
    * source at once, and counts the sources only if the narrowest source turns out to be long.
    */
   private async *rowsByCounts(limit: number): Pages<Listed> {
-    const { input, reader } = this
-    const choose = (): Promise<Plan> => reader.run(planPage(input, this.selection.offset + limit))
-    const page = this.orderedRows(limit)
+    const { input, reader } = this.find
+    const choose = (): Promise<Plan> => reader.run(planPage(input, this.find.selection.offset + limit))
+    const page = new OrderedRows(this.find, limit)
     const source = narrowestOf(input.sources)
     if (source === undefined || source.used.length === 0 || input.hasTotal)
       return yield* this.rowsByPlan(await choose(), page)
@@ -152,7 +127,7 @@ export class PlannedFinder implements RowFinder {
   }
 
   private rowsByPlan({ method, source }: Plan, page: OrderedRows, replanner?: Replanner): Pages<Listed> {
-    const input = replanner?.input ?? this.input
+    const input = replanner?.input ?? this.find.input
     if (method === "sort") {
       this.completeSort = page.sorted(source)
       return this.sort(page, this.completeSort, input)
@@ -161,7 +136,7 @@ export class PlannedFinder implements RowFinder {
     return mayGiveUp || source.isSparse ? this.walk(source, page, mayGiveUp, replanner) : page.walk(source)
   }
 
-  private async *sort(page: OrderedRows, sort: RowFinder, input = this.input): Pages<Listed> {
+  private async *sort(page: OrderedRows, sort: RowFinder, input = this.find.input): Pages<Listed> {
     try {
       yield* sort.rows(page.wanted)
     } catch (error) {
@@ -169,9 +144,9 @@ export class PlannedFinder implements RowFinder {
       // The sort was too large, so fall back to a walk, which has no size limit. No row has been yielded yet, because a
       // sort fails before its first row. A query without `sort` can always walk the primary key.
       page.trial?.end()
-      for (const source of new Set([...input.sources, ...this.input.sources])) {
+      for (const source of new Set([...input.sources, ...this.find.input.sources])) {
         if (source.order === undefined) continue
-        if (walksWithoutCount(source) || (await this.reader.count({ source, limit: "absent" })) === 0)
+        if (walksWithoutCount(source) || (await this.find.reader.count({ source, limit: "absent" })) === 0)
           return yield* this.walk(source, page, false)
       }
       throw error
@@ -179,8 +154,8 @@ export class PlannedFinder implements RowFinder {
   }
 
   private async *walk(source: Source, page: OrderedRows, mayGiveUp: boolean, replanner?: Replanner): Pages<Listed> {
-    const { reader } = this
-    const input = replanner?.input ?? this.input
+    const { reader } = this.find
+    const input = replanner?.input ?? this.find.input
     let budget = fewRows * rowCostOf(source)
     let cheapest: Source | undefined
     const reconsider = async (spent: number): Promise<boolean> => {

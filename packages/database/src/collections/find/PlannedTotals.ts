@@ -7,6 +7,7 @@ import { type Selection, unlimited } from "../lists/selectRows.ts"
 import type { Position } from "../ordering/FirstRows.ts"
 import type { Term } from "../ordering/terms.ts"
 import { type Listed, type Pages, type RowFinder, withRows } from "../queries/Query.ts"
+import type { OpenFind } from "./OpenFind.ts"
 import { OrderedRows } from "./OrderedRows.ts"
 import {
   fewRows,
@@ -23,7 +24,6 @@ import {
 import { replannerOf } from "./Replanner.ts"
 import { SortBuffer } from "./SortBuffer.ts"
 import { fixedValueOf, type Source } from "./Source.ts"
-import type { SourceReader } from "./SourceReader.ts"
 import { betterPlanIn, plannedIfLong, type Trial } from "./Trial.ts"
 
 const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder =>
@@ -35,24 +35,10 @@ const without = (keys: ReadonlySet<string>, finder: RowFinder): RowFinder =>
 export const totalOf = async (sort: RowFinder): Promise<number> => (await sort.total?.()) as number
 
 export class PlannedTotals {
-  private readonly reader: SourceReader
-  private readonly input: PlanInput
-  private readonly terms: ReadonlyArray<Term>
-  private readonly selection: Selection
-  private readonly after: Position | undefined
+  private readonly find: OpenFind
 
-  constructor(
-    reader: SourceReader,
-    input: PlanInput,
-    terms: ReadonlyArray<Term>,
-    selection: Selection,
-    after: Position | undefined
-  ) {
-    this.reader = reader
-    this.input = input
-    this.terms = terms
-    this.selection = selection
-    this.after = after
+  constructor(find: OpenFind) {
+    this.find = find
   }
 
   count(limit: number): Promise<number | undefined> {
@@ -64,13 +50,13 @@ export class PlannedTotals {
   }
 
   allRows(wantsOrder: boolean): Pages<Listed> | undefined {
-    const { limit, offset } = this.selection
-    if (limit !== unlimited || offset > 0 || this.after !== undefined) return undefined
+    const { limit, offset } = this.find.selection
+    if (limit !== unlimited || offset > 0 || this.find.after !== undefined) return undefined
     if (!wantsOrder) return this.eachRowOnce()
-    const planned = planPage(this.input, unlimited).next()
+    const planned = planPage(this.find.input, unlimited).next()
     const source = planned.done === true ? planned.value.source : undefined
     const needsNoSort = source?.residual.length === 0 && !source.isSparse && this.walksAnyLength(source)
-    return needsNoSort ? this.walkAll(source, this.selection) : this.sortedIfPossible()
+    return needsNoSort ? this.walkAll(source, this.find.selection) : this.sortedIfPossible()
   }
 
   /**
@@ -78,7 +64,7 @@ export class PlannedTotals {
    * switches to a walk. If no source can be walked, yields the rows unsorted.
    */
   private async *sortedIfPossible(): Pages<Listed> {
-    let buffer: SortBuffer | undefined = new SortBuffer(this.reader, this.terms)
+    let buffer: SortBuffer | undefined = new SortBuffer(this.find.reader, this.find.terms)
     for await (const page of this.eachRowOnce()) {
       if (buffer === undefined) {
         yield page
@@ -96,7 +82,7 @@ export class PlannedTotals {
 
   /** Whether a total can walk this source, however many rows it has. */
   private walksAnyLength(source: Source): boolean {
-    const { input, terms } = this
+    const { input, terms } = this.find
     const { order, path, prefix } = source
     if (order === undefined) return false
     // A transaction or a live query must read what its unsorted total reads, or it could conflict with more writes.
@@ -109,7 +95,7 @@ export class PlannedTotals {
   }
 
   private termsServedBy({ conditions, order }: Source): ReadonlyArray<Term> {
-    const { terms } = this
+    const { terms } = this.find
     return terms.filter(
       ({ on }) => order?.columns.includes(on as string) || fixedValueOf(conditions, terms, on) !== undefined
     )
@@ -120,20 +106,21 @@ export class PlannedTotals {
    * change the order, and reading them could fail on values that cannot be sorted.
    */
   private walkAll(source: Source, selection: Selection): Pages<Listed> {
-    return new OrderedRows(this.reader, this.termsServedBy(source), selection, undefined, unlimited).walk(source)
+    const find = { ...this.find, terms: this.termsServedBy(source), selection, after: undefined }
+    return new OrderedRows(find, unlimited).walk(source)
   }
 
   private async sourceOfLongTotal(): Promise<Source | undefined> {
-    for (const source of this.input.sources) {
+    for (const source of this.find.input.sources) {
       if (!this.walksAnyLength(source)) continue
-      if (!source.isSparse || (await this.reader.count({ source, limit: "absent" })) === 0) return source
+      if (!source.isSparse || (await this.find.reader.count({ source, limit: "absent" })) === 0) return source
     }
     return undefined
   }
 
   /** Starts over with a walk of `source`. `where` is not called again for the rows that it has already accepted. */
   private walkAgain(source: Source, accepted: ReadonlyArray<Position>): Pages<Listed> {
-    const { selection } = this
+    const { selection } = this.find
     const { where: given } = selection
     const keys = new Set(given && accepted.map(({ key }) => mapKey(key)))
     const where = given && ((listed: Listed) => keys.has(mapKey(listed.key)) || given(listed))
@@ -145,7 +132,7 @@ export class PlannedTotals {
    * yielded are left out, so that the program's callbacks get no row twice.
    */
   private async *eachRowOnce(): Pages<Listed> {
-    const { input, reader } = this
+    const { input, reader } = this.find
     const choose = async (): Promise<Plan> => ({ source: await reader.run(planScan(input)), method: "sort" })
     // As for a page, begin with the narrowest source without waiting for estimates. Plan again if that source turns out
     // to be long, unless a page would walk it.
@@ -153,7 +140,7 @@ export class PlannedTotals {
     const beginsAtOnce = narrowest !== undefined && narrowest.used.length > 0
     const source = beginsAtOnce ? narrowest : (await choose()).source
     const plansLate = beginsAtOnce && !walksWithoutCount(source)
-    const [rows, first] = [this.orderedRows(unlimited), reader.finderOf(source)]
+    const [rows, first] = [new OrderedRows(this.find, unlimited), reader.finderOf(source)]
     rows.trial = this.trialOf(source, planScan)
     const yielded = new Set<string>()
     try {
@@ -169,7 +156,7 @@ export class PlannedTotals {
 
   /** The program has seen rows in no defined order, so the better plan reads from its start, and leaves them out. */
   private resumeWithoutYielded({ source }: Plan, rows: OrderedRows, yielded: ReadonlySet<string>): Pages<Listed> {
-    return rows.unsorted(source, without(yielded, this.reader.finderOf(source)))
+    return rows.unsorted(source, without(yielded, this.find.reader.finderOf(source)))
   }
 
   /** Computes a count from one source. */
@@ -177,8 +164,8 @@ export class PlannedTotals {
     limit: number,
     compute: (rows: OrderedRows, source: Source) => Promise<Answer>
   ): Promise<Answer> {
-    const source = await this.reader.run(planTotal(this.input))
-    const rows = this.orderedRows(limit)
+    const source = await this.find.reader.run(planTotal(this.find.input))
+    const rows = new OrderedRows(this.find, limit)
     rows.trial = this.trialOf(source, planTotal)
     // The program has seen no partial count, so the better plan counts from zero.
     const countAgain = (better: Plan) => compute(rows, better.source)
@@ -190,15 +177,11 @@ export class PlannedTotals {
   }
 
   private trialOf(source: Source, choose: (input: PlanInput) => Planning<Source>): Trial | undefined {
-    const replanning = replannerOf(this.reader, this.input, this.terms, { source, method: "sort" })
+    const replanning = replannerOf(this.find, { source, method: "sort" })
     if (replanning === undefined) return undefined
-    this.reader.adopt(replanning)
+    this.find.reader.adopt(replanning)
     return replanning.replanner.trial(function* (input) {
       return { source: yield* choose(input), method: "sort" }
     })
-  }
-
-  private orderedRows(limit: number): OrderedRows {
-    return new OrderedRows(this.reader, this.terms, this.selection, this.after, limit)
   }
 }

@@ -9,6 +9,7 @@ import { keyReadsOf } from "../../store/read.ts"
 import type { Term } from "../ordering/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
+import type { OpenFind } from "./OpenFind.ts"
 import { afterReading, type Plan, type PlanInput, type Planning, secondInputOf } from "./plan.ts"
 import type { Source } from "./Source.ts"
 import type { Narrowing, SourceReader } from "./SourceReader.ts"
@@ -22,19 +23,15 @@ export interface Replanning extends Narrowing {
  * Returns the replanner for the first plan, or undefined if that plan needs no trial. Pass the result to
  * `reader.adopt` before reading the first source.
  */
-export const replannerOf = (
-  reader: SourceReader,
-  input: PlanInput,
-  terms: ReadonlyArray<Term>,
-  first: Plan
-): Replanning | undefined => {
+export const replannerOf = (find: OpenFind, first: Plan): Replanning | undefined => {
+  const { input, reader } = find
   if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
   // Do not switch if the transaction has locked rows that may be newer than their index entries. Another index could
   // lack such a row.
   const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)
   if (second === undefined) return undefined
   const { definition, plans } = reader
-  const replanner = new Replanner(reader, terms, first, second, plans?.addChoice(definition.name))
+  const replanner = new Replanner(find, first, second, plans?.addChoice(definition.name))
   // If another source serves other fields, do not narrow the first source by the key prefix. A narrowed source could
   // have many concurrent writes, and yet reject too few rows to trigger a switch to a source with fewer writes.
   const served = fieldsServedBy(reader, first.source)
@@ -60,13 +57,7 @@ export class Replanner {
   /** A `find` can ask `allows` several times, but checks its first source only once. */
   private keepsFirst: Promise<boolean> | undefined
 
-  constructor(
-    reader: SourceReader,
-    terms: ReadonlyArray<Term>,
-    first: Plan,
-    input: PlanInput,
-    choice: PlanChoice | undefined
-  ) {
+  constructor({ reader, terms }: OpenFind, first: Plan, input: PlanInput, choice: PlanChoice | undefined) {
     this.input = input
     this.reader = reader
     this.terms = terms
