@@ -2,8 +2,7 @@
  * Waits for changes of keys by means of the store's watch. A waiter also polls at this long interval, because the watch
  * may have been interrupted.
  */
-import type { ByteStore } from "@reefkv/client"
-import { needsKnownHistory, onUnordered } from "@reefkv/client"
+import { type ByteStore, needsKnownHistory, onUnordered } from "@reefkv/client"
 import { KvError } from "../errors/errors.ts"
 import type { Range } from "../format/layout.ts"
 import { Alarm } from "../time/Alarm.ts"

@@ -1,6 +1,5 @@
 /** Counters: a bigint for each key, which can expire. */
-import type { KvSnapshot, StoreTransaction } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type KvSnapshot, type StoreTransaction } from "@reefkv/client"
 import { CollectionError, tooLong } from "../errors/errors.ts"
 import type { KeyPart } from "../format/key.ts"
 import { counterDueExtraBytes, keyBytesMax } from "../format/layout.ts"

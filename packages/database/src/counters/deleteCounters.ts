@@ -1,6 +1,5 @@
 /** Deletes the counters with a prefix, page by page. */
-import type { Store, StoreTransaction } from "@reefkv/client"
-import { checkOptions, type WriteQueue } from "@reefkv/client"
+import { checkOptions, type Store, type StoreTransaction, type WriteQueue } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import { errorIn } from "../errors/errors.ts"
 import type { KeyPart } from "../format/key.ts"

@@ -2,8 +2,7 @@
  * The store as this package uses it. The purpose of a transaction decides its isolation, and what a standby does before
  * it (standby.ts). The errors of all transactions name keys as the program does.
  */
-import type { Store, StoreTransaction, TransactionOptions } from "@reefkv/client"
-import { ownTransaction } from "@reefkv/client"
+import { ownTransaction, type Store, type StoreTransaction, type TransactionOptions } from "@reefkv/client"
 import { throwNamed } from "./namedKeys.ts"
 import type { Standby } from "./standby.ts"
 

@@ -13,14 +13,12 @@ import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { forQueueRows } from "../collections/tables/transactionAccess.ts"
 import type { TransactionAccess } from "../collections/writes/WriteAccess.ts"
 import { type AddOptions, add, deleteCounter, expiresIn, total } from "../counters/counters.ts"
-import type { KeyPart } from "../format/key.ts"
+import type { Key, KeyPart } from "../format/key.ts"
 import { isQueue, type Queue, queueTransaction } from "../queues/definitions/queue.ts"
 import type { Queues } from "../queues/Queues.ts"
 import type { QueueWriter } from "../queues/sending/send.ts"
 import type { DatabaseTransaction } from "./Database.ts"
 import type { Services } from "./services.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 /** The parts of a database that its transactions use. */
 export interface TransactionHost extends Services {

@@ -1,7 +1,6 @@
 /** Tells the `find` calls of a transaction about its conflicts, and names the index that would end them. */
 
-import type { StoreTransaction } from "@reefkv/client"
-import { KvError } from "@reefkv/client"
+import { KvError, type StoreTransaction } from "@reefkv/client"
 import { terminalLine } from "@reefkv/wire"
 import { RerunPlans } from "../calls/RerunPlans.ts"
 

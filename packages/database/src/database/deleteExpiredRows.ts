@@ -3,8 +3,7 @@
  * that does not read the previous row leaves such an entry behind, and the background cleanup finds it only when it is
  * due.
  */
-import type { Entry, Store } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type Entry, type Store } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { rangeOf } from "../collections/keys/rowKeys.ts"

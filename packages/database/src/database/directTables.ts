@@ -10,13 +10,11 @@ import { publicTable } from "../collections/tables/publicTables.ts"
 import { TableCalls } from "../collections/tables/TableCalls.ts"
 import { watchRows } from "../collections/tables/watchRows.ts"
 import type { DirectAccess } from "../collections/writes/WriteAccess.ts"
-import type { KeyPart } from "../format/key.ts"
+import type { Key } from "../format/key.ts"
 import { isQueue, type Queue } from "../queues/definitions/queue.ts"
 import type { QueueAccess } from "../queues/QueueAccess.ts"
 import type { Services } from "./services.ts"
 import type { TransactionHost } from "./TransactionCalls.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 /** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
 export const directAccess = (services: Services, batchShare = 1): DirectAccess => {

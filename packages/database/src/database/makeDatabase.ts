@@ -1,7 +1,6 @@
 /** Builds the object `db` on a store. `Database` documents its methods. */
 
-import type { Store, TransactionOptions } from "@reefkv/client"
-import { hold, reachabilityProbe, throughQueue } from "@reefkv/client"
+import { hold, reachabilityProbe, type Store, type TransactionOptions, throughQueue } from "@reefkv/client"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { directScope, wrapMethods } from "../calls/publicCalls.ts"
 import { TableReads } from "../collections/tables/TableReads.ts"

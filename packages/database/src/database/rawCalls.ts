@@ -1,6 +1,5 @@
 /** The object `db.raw`. It also carries the internals that `reefkv/sql`, `reefkv/testing` and the adapters need. */
-import type { ByteStore, Store } from "@reefkv/client"
-import { defaultTimeoutMs, ownTransaction } from "@reefkv/client"
+import { type ByteStore, defaultTimeoutMs, ownTransaction, type Store } from "@reefkv/client"
 import { type CallScope, directScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { WriteAccess } from "../collections/writes/WriteAccess.ts"
 import { type CompoundWrite, compoundWrite } from "./compoundWrite.ts"

@@ -2,8 +2,7 @@
  * Runs the function of a transaction, for the program or for a queue. The store repeats the function after a conflict.
  * This module repeats it if one of its writes had to wait for a unique index.
  */
-import type { StoreTransaction, TransactionOptions } from "@reefkv/client"
-import { AwaitedCalls } from "@reefkv/client"
+import { AwaitedCalls, type StoreTransaction, type TransactionOptions } from "@reefkv/client"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { transactionAccess } from "../collections/tables/transactionAccess.ts"
 import { KvError } from "../errors/errors.ts"

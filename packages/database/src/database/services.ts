@@ -1,6 +1,5 @@
 /** Creates the long-lived parts of one database, which its tables, transactions and queues share. */
-import type { Store } from "@reefkv/client"
-import { WriteQueue } from "@reefkv/client"
+import { type Store, WriteQueue } from "@reefkv/client"
 import { SlowCalls } from "../calls/SlowCalls.ts"
 import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
 import { UnfilledUnique } from "../collections/rows/UnfilledUnique.ts"

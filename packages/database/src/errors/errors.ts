@@ -3,8 +3,7 @@
  * arguments do not fit a collection.
  */
 import { KvError as ClientError } from "@reefkv/client"
-import type { KvErrorCode, KvErrorReason } from "@reefkv/wire"
-import { terminalLine } from "@reefkv/wire"
+import { type KvErrorCode, type KvErrorReason, terminalLine } from "@reefkv/wire"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { KeyPart } from "../format/key.ts"
 import { describeKey, shown } from "../format/shown.ts"

@@ -15,6 +15,8 @@ import { packShort, unpackShort } from "./packShort.ts"
  */
 export type KeyPart = number | string | bigint | boolean | Uint8Array
 
+export type Key = ReadonlyArray<KeyPart>
+
 /** The type of a key part, written as its constructor: `[Number, String]`. */
 export type KeyPartType =
   NumberConstructor | StringConstructor | BigIntConstructor | BooleanConstructor | Uint8ArrayConstructor

@@ -7,8 +7,7 @@
  * running, and checks each new subscription against them.
  */
 
-import type { Change, Store } from "@reefkv/client"
-import { needsKnownHistory } from "@reefkv/client"
+import { type Change, needsKnownHistory, type Store } from "@reefkv/client"
 import { firstNotBelow, mapKey } from "@reefkv/wire"
 import type { Range } from "../format/layout.ts"
 import { type Interval, RangeIndex, type RangeNode } from "./RangeIndex.ts"

@@ -5,8 +5,7 @@
  *   stale ── the reader asks ──▶ running ──▶ current ── a change, an expiry, or a lost feed ──▶ stale
  */
 
-import type { Store } from "@reefkv/client"
-import { hold } from "@reefkv/client"
+import { hold, type Store } from "@reefkv/client"
 import { makeSequence } from "../background/sequence.ts"
 import { RerunPlans } from "../calls/RerunPlans.ts"
 import { errorIn } from "../errors/errors.ts"

@@ -2,8 +2,7 @@
  * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
  * function has returned.
  */
-import type { KvSnapshot, Store } from "@reefkv/client"
-import { type KvDirectReads, recording } from "@reefkv/client"
+import { type KvDirectReads, type KvSnapshot, recording, type Store } from "@reefkv/client"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { RerunPlans } from "../calls/RerunPlans.ts"
 import { listCounters } from "../collections/lists/counterList.ts"

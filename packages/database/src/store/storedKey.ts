@@ -4,15 +4,14 @@
  */
 
 import { CollectionError, tooLong } from "../errors/errors.ts"
-import { type KeyPart, problemOf } from "../format/key.ts"
+import { type Key, type KeyPart, problemOf } from "../format/key.ts"
 import { counterKey, keyBytesMax, lockKey } from "../format/layout.ts"
 
 /** Returns the parts of a key. A key with a single part may be given without an array. */
-export const partsOf = (key: ReadonlyArray<KeyPart> | KeyPart): ReadonlyArray<KeyPart> =>
-  Array.isArray(key) ? key : [key as KeyPart]
+export const partsOf = (key: Key | KeyPart): Key => (Array.isArray(key) ? key : [key as KeyPart])
 
 /** Validates the key of a counter or a lock, and returns its stored form. */
-export const storedKey = (given: ReadonlyArray<KeyPart> | KeyPart, kind: "counter" | "lock"): Uint8Array => {
+export const storedKey = (given: Key | KeyPart, kind: "counter" | "lock"): Uint8Array => {
   const details = { collection: kind }
   const key = partsOf(given)
   if (key.length === 0) {

@@ -2,11 +2,9 @@
 
 import { equalBytes } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
-import { type KeyPart, problemOf } from "../../format/key.ts"
+import { type Key, type KeyPart, problemOf } from "../../format/key.ts"
 import { shown } from "../../format/shown.ts"
 import { orElse } from "../../schemas/values/compare.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 interface Definition {
   readonly name: string

@@ -1,7 +1,7 @@
 /** Adds the position of the offending input to the error of a call that takes many rows. */
 
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
-import type { KeyPart } from "../../format/key.ts"
+import type { Key, KeyPart } from "../../format/key.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { packedKey } from "./rowKeys.ts"
 
@@ -46,7 +46,7 @@ export const withPosition = (collection: string, error: unknown, position: numbe
 export const packedKeyAt = (
   rows: Uint8Array,
   definition: AnyCollection,
-  key: KeyPart | ReadonlyArray<KeyPart>,
+  key: KeyPart | Key,
   index: number
 ): Uint8Array => {
   try {

@@ -12,9 +12,8 @@ import { read, smallReadMax } from "../../store/read.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import { within } from "../keys/cursors.ts"
 import type { Finder, Listed, Pages, WriteQuery } from "../queries/Query.ts"
-import type { NewRows } from "../writes/NewRows.ts"
 import type { TableWriter } from "../writes/TableWriter.ts"
-import type { RowClaim } from "../writes/WriteAccess.ts"
+import type { NewRows, RowClaim } from "../writes/WriteAccess.ts"
 import type { Selection } from "./selectRows.ts"
 
 /**

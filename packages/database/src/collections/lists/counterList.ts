@@ -1,6 +1,5 @@
 /** Lists counters by a prefix of their keys. */
-import type { KvSnapshot } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type KvSnapshot } from "@reefkv/client"
 import { counterIn, expiriesOf } from "../../counters/storedCounter.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"

@@ -1,12 +1,11 @@
 /** The query of `list`. */
 import type { KvSnapshot } from "@reefkv/client"
-import type { KeyPart } from "../../format/key.ts"
+import type { Key } from "../../format/key.ts"
 import { join, type Range, sharedRowsOf } from "../../format/layout.ts"
 import { scanRows } from "../../store/storedRows.ts"
 import type { FindOptions } from "../contract/List.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import type { Scope } from "../keys/cursors.ts"
-import { rangeAfterCursor, sortKeyOfCursor } from "../keys/cursors.ts"
+import { rangeAfterCursor, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
 import { isIn } from "../keys/LowestSortKeys.ts"
 import { isKeyOf, type KeyBounds, keyRangesOf } from "../keys/rowKeys.ts"
 import { countKeys } from "./countKeys.ts"
@@ -29,7 +28,7 @@ export const finderOfKeys = (view: KvSnapshot, collection: string, range: Range,
 
 export const queryByKeys = (
   definition: AnyCollection,
-  options: KeyBounds & Pick<FindOptions<ReadonlyArray<KeyPart>>, "reverse">,
+  options: KeyBounds & Pick<FindOptions<Key>, "reverse">,
   cursor: unknown
 ): Query => {
   const { name: collection } = definition

@@ -4,8 +4,7 @@
  * key. Ranges and cursors are expressed in sort keys.
  */
 
-import type { Entry, KvSnapshot } from "@reefkv/client"
-import { localProcess } from "@reefkv/client"
+import { type Entry, type KvSnapshot, localProcess } from "@reefkv/client"
 import { copyInto, equalBytes, type PairPage, partOfBytes, slabCopy, slabJoin, viewOf } from "@reefkv/wire"
 import { onRowsRead } from "../../calls/CallMeter.ts"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"

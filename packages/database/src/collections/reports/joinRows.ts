@@ -2,14 +2,12 @@
 import { checkOptions } from "@reefkv/client"
 import { CollectionError, errorIn } from "../../errors/errors.ts"
 import { fieldOf } from "../../format/indexPaths.ts"
-import { type KeyPart, problemOf } from "../../format/key.ts"
+import { type Key, problemOf } from "../../format/key.ts"
 import { shown } from "../../format/shown.ts"
 import { isFields } from "../../schemas/structure/Fields.ts"
 import { TimeSlices } from "../../time/TimeSlices.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { idOf, typeNameOf } from "../ordering/order.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 /** Returns the key that the row holds in `fields`, or undefined if a part of it is null or missing. */
 const keyIn = (definition: AnyCollection, fields: ReadonlyArray<string>, row: unknown, at: number): Key | undefined => {

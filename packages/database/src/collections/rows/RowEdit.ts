@@ -7,12 +7,11 @@ import { unpackKey } from "../../format/key.ts"
 import { encodeRow, expiryKey, keyBytesMax, type Row, rowKeyOf } from "../../format/layout.ts"
 import { decodeValue } from "../../format/values.ts"
 import { checkSize } from "../../schemas/validation/validated.ts"
-import { entriesNotIn, entriesOf } from "../definitions/indexEntries.ts"
+import { type Entries, entriesNotIn, entriesOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
 import type { RowStore } from "./RowStore.ts"
 import { gapKeyOf } from "./writeGaps.ts"
 
-export type Entries = ReadonlyArray<Uint8Array>
 const none: Entries = []
 
 /** The row that a write replaces. */

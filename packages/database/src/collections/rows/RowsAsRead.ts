@@ -7,13 +7,11 @@ import { join, type Range, type Row, rowsOf, tuplesWith } from "../../format/lay
 import { PageSize } from "../../store/PageSize.ts"
 import { hasExpired, viewPage } from "../../store/storedRows.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { entriesNotIn, entriesOf, type Index } from "../definitions/indexEntries.ts"
+import { type Entries, entriesNotIn, entriesOf, type Index } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
 import { valueToStore } from "./readValue.ts"
 import { takenError } from "./uniqueEntries.ts"
 import { writeRow } from "./writeRow.ts"
-
-type Entries = ReadonlyArray<Uint8Array>
 
 const pageRowsMax = 512
 

@@ -7,21 +7,18 @@
  * is checked against all rows, as the definition reads them.
  */
 
-import type { StoreTransaction } from "@reefkv/client"
-import { defaultTimeoutMs, hold, outsideTransaction } from "@reefkv/client"
+import { defaultTimeoutMs, hold, outsideTransaction, type StoreTransaction } from "@reefkv/client"
 import { CollectionError, KvError } from "../../errors/errors.ts"
 import { plainNameOf } from "../../format/indexPaths.ts"
 import { join, type Row } from "../../format/layout.ts"
 import { hasExpired } from "../../store/storedRows.ts"
 import type { Clock } from "../../time/Clock.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { entriesNotIn, type Index } from "../definitions/indexEntries.ts"
+import { type Entries, entriesNotIn, type Index } from "../definitions/indexEntries.ts"
 import type { Shape } from "../shapes/shapes.ts"
 import { shared } from "../shapes/shared.ts"
 import { isDroppedIn } from "../shapes/storedShape.ts"
 import { RowsAsRead } from "./RowsAsRead.ts"
-
-type Entries = ReadonlyArray<Uint8Array>
 
 /** For this long, writes report the duplicates that a backfill has found, and start no other backfill. */
 const refusalMs = 10_000

@@ -4,9 +4,8 @@ import { CollectionError } from "../../errors/errors.ts"
 import { optionsOfIndex, plainNameOf } from "../../format/indexPaths.ts"
 import { unpackKey } from "../../format/key.ts"
 import { describeKey } from "../../format/shown.ts"
-import { fieldsOf } from "../definitions/indexEntries.ts"
+import { type Entries, fieldsOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
-import type { Entries } from "./RowEdit.ts"
 import type { RowStore } from "./RowStore.ts"
 
 export const takenError = (

@@ -1,7 +1,7 @@
 /** Collects the rows without a required field, for the result of `checkIndexes`. */
 
 import { compareBytes } from "@reefkv/wire"
-import { type KeyPart, unpackKey } from "../../format/key.ts"
+import { type Key, unpackKey } from "../../format/key.ts"
 import type { IndexReport } from "../../inspect/check/IndexReport.ts"
 import { lacksAnyOf, requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -10,7 +10,7 @@ const keysMax = 100
 
 export class IncompleteRows {
   private readonly definition: AnyCollection
-  private readonly keys: Array<ReadonlyArray<KeyPart>> = []
+  private readonly keys: Array<Key> = []
   private count = 0
   private lastCounted: Uint8Array | undefined
 

@@ -3,8 +3,7 @@
  * collection. storedReferences.ts has their stored form.
  */
 
-import type { CommitLimit, Store } from "@reefkv/client"
-import { aheadOfOthers } from "@reefkv/client"
+import { aheadOfOthers, type CommitLimit, type Store } from "@reefkv/client"
 import { explainMissingRight, isOutsideRights } from "../../errors/errors.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { shownReference } from "../definitions/references.ts"

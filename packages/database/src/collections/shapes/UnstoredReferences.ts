@@ -2,8 +2,7 @@
  * Sends the event `reference-not-stored` when a read uses a definition whose reference is not stored yet. The read must
  * not store the reference itself, because that could lock out the previous version of the program.
  */
-import type { Store } from "@reefkv/client"
-import { outsideTransaction } from "@reefkv/client"
+import { outsideTransaction, type Store } from "@reefkv/client"
 import { KvError } from "../../errors/errors.ts"
 import type { OnEvent } from "../../events/events.ts"
 import { rowsOf, tuplesWith } from "../../format/layout.ts"

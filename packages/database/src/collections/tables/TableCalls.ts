@@ -1,5 +1,5 @@
 /** The methods of a table that can write. contract/Table.ts documents them. */
-import type { KeyPart } from "../../format/key.ts"
+import type { Key, KeyPart } from "../../format/key.ts"
 import { partsOf } from "../../store/storedKey.ts"
 import type { Duration } from "../../time/duration.ts"
 import { copyFrom } from "../bulk/copyFrom.ts"
@@ -22,8 +22,6 @@ import { expireRow } from "../writes/rowExpiry.ts"
 import { TableWriter } from "../writes/TableWriter.ts"
 import type { WriteAccess } from "../writes/WriteAccess.ts"
 import { TableReads } from "./TableReads.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 export class TableCalls<K extends Key, I, O, F extends IndexFields> extends TableReads<
   K,

@@ -1,7 +1,6 @@
 /** The methods of a table that only read. contract/Table.ts documents them. */
-import type { KvSnapshot } from "@reefkv/client"
-import { checkOptions, yieldToEventLoop } from "@reefkv/client"
-import { type KeyPart, unpackKey } from "../../format/key.ts"
+import { checkOptions, type KvSnapshot, yieldToEventLoop } from "@reefkv/client"
+import { type Key, type KeyPart, unpackKey } from "../../format/key.ts"
 import { decodeRow, join, sharedRowsOf } from "../../format/layout.ts"
 import { msOf } from "../../format/timestamps.ts"
 import { read } from "../../store/read.ts"
@@ -30,8 +29,6 @@ import { searchOf, uniqueSearchOf } from "../queries/searchOf.ts"
 import { joinRows } from "../reports/joinRows.ts"
 import { type CopySource, callOrderOf, copySource, meterFor, type ReadAccess, readInView } from "../rows/ReadAccess.ts"
 import { returnedValue } from "../rows/returnedValue.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 const findOptions = ["cursor", "limit", "offset", "reverse", "sort", "where"]
 const rangeOptions = [...findOptions, "from", "startsWith", "to"].sort()

@@ -1,7 +1,6 @@
 /** Watches the changes of a collection's rows. */
 
-import type { Store } from "@reefkv/client"
-import { checkOptions, checkSignal, endedBy } from "@reefkv/client"
+import { checkOptions, checkSignal, endedBy, type Store } from "@reefkv/client"
 import { CollectionError, tooLong } from "../../errors/errors.ts"
 import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"
 import { decodeRow, join, keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"

@@ -2,7 +2,12 @@
 import type { Claim, Space, Start, StoreTransaction, WriteQueue } from "@reefkv/client"
 import type { Range } from "../../format/layout.ts"
 import type { DirectReads, TransactionReads } from "../rows/ReadAccess.ts"
-import type { NewRows } from "./NewRows.ts"
+
+/** The claim of a write that creates rows in the range, and changes no existing rows. */
+export interface NewRows extends Range {
+  /** The packed keys of the new rows. Each run of the write's transaction sets them before its commit. */
+  created: Iterable<Uint8Array>
+}
 
 /** The rows that a write claims in the write queue. `onlyDeletes` means that the write cannot add a row to a list. */
 export type RowClaim = Claim | NewRows | (Range & { readonly onlyDeletes: true })

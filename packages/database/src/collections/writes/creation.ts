@@ -10,9 +10,9 @@ import { freshIn } from "../../schemas/unknownFields/rewritten.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldOf, keyInInput } from "../definitions/keyFields.ts"
-import type { NewRows } from "./NewRows.ts"
 import { ttlOf } from "./rowExpiry.ts"
 import type { TableWriter } from "./TableWriter.ts"
+import type { NewRows } from "./WriteAccess.ts"
 
 /** What a table remembers of its serial ids. Only `claimOfNewIds` reads it; the ids themselves come from the store. */
 export interface GeneratedIds {

@@ -1,10 +1,9 @@
 /** `delete`, `deleteMany` and `clear`. */
-import type { StoreTransaction } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type StoreTransaction } from "@reefkv/client"
 import { partOfBytes } from "@reefkv/wire"
 import { afterDeletes } from "../../calls/rowsChanged.ts"
 import { errorIn } from "../../errors/errors.ts"
-import type { KeyPart } from "../../format/key.ts"
+import type { Key, KeyPart } from "../../format/key.ts"
 import { type Range, rowsOf } from "../../format/layout.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { hasExpired, viewPage } from "../../store/storedRows.ts"
@@ -17,8 +16,6 @@ import { writeRow } from "../rows/writeRow.ts"
 import type { Target } from "../shapes/Target.ts"
 import { collectRows } from "./collectRows.ts"
 import type { TableWriter } from "./TableWriter.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 /** The most rows that one step of `clear` deletes. */
 const clearedRowsMax = 512

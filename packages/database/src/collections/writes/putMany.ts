@@ -3,7 +3,7 @@
  * in one transaction.
  */
 
-import type { KeyPart } from "../../format/key.ts"
+import type { Key } from "../../format/key.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
 import { PackedRows } from "../rows/PackedRows.ts"
@@ -14,12 +14,9 @@ import { encodeRows } from "./encodeRows.ts"
 import { areFinal, finalRows } from "./finalRows.ts"
 import { insertRows } from "./insertRow.ts"
 import { putRow, readsRows } from "./putRow.ts"
-import type { Mode } from "./putValue.ts"
-import { puttingOf } from "./putValue.ts"
+import { type Mode, puttingOf } from "./putValue.ts"
 import { ttlOf } from "./rowExpiry.ts"
 import type { TableWriter } from "./TableWriter.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 export const putMany = async (
   writer: TableWriter,

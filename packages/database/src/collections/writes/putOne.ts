@@ -1,6 +1,6 @@
 /** `put` and `insert` of one row. docs/internals/put.md follows this call down to the files. */
 import type { StoreTransaction } from "@reefkv/client"
-import type { KeyPart } from "../../format/key.ts"
+import type { Key } from "../../format/key.ts"
 import type { PutOptions } from "../contract/Table.ts"
 import { packedKey } from "../keys/rowKeys.ts"
 import type { PackedRow, PutValue } from "../rows/PackedRows.ts"
@@ -12,8 +12,6 @@ import { putRow } from "./putRow.ts"
 import { type Mode, type Putting, puttingOf, putValue } from "./putValue.ts"
 import { ttlOf } from "./rowExpiry.ts"
 import type { TableWriter } from "./TableWriter.ts"
-
-type Key = ReadonlyArray<KeyPart>
 
 /** This function is not async, because a burst of writes would hold a suspended function for each waiting call. */
 export const putOne = (

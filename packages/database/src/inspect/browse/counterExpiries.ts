@@ -3,8 +3,7 @@
  * as the counters.
  */
 
-import type { KvError } from "@reefkv/wire"
-import { compareBytes, hex, nextKey } from "@reefkv/wire"
+import { compareBytes, hex, type KvError, nextKey } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { counterExpiryKey } from "../../format/layout.ts"
 import { decodeValue } from "../../format/values.ts"

@@ -44,7 +44,8 @@ const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(r
 
 /** Fails unless `name` is a queue. Returns the current time of the database. */
 export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
-  if (yield* isStoredQueue(reads, name, yield* collectionNamed(reads, name))) return queueMsOf(yield* reads.timestamp)
+  const shape = yield* collectionNamed(reads, name)
+  if (yield* isStoredQueue(reads, name, shape)) return queueMsOf(yield* reads.timestamp)
   return yield* invalidArgument(`${shown(name)} is a collection, not a queue`)
 })
 

@@ -8,8 +8,7 @@
  * A running job loses its message, as if another consumer had finished it. Its outcome then stores no retry, dead
  * letter or kept id. The job keeps its slot, which limits `groupConcurrency` until the handler returns.
  */
-import type { StoreTransaction } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type StoreTransaction } from "@reefkv/client"
 import { afterPart } from "../../calls/rowsChanged.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { isInLane, laneOf, lanesEnd, priorityMax, priorityStep, queueMsOf } from "../../format/lanes.ts"

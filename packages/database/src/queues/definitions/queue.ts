@@ -7,8 +7,7 @@
  *                 └── resend ── ["dead", 0, sent, number] ◀── after the last attempt
  */
 
-import type { StoreTransaction } from "@reefkv/client"
-import { checkOptions, checkSurplus } from "@reefkv/client"
+import { checkOptions, checkSurplus, type StoreTransaction } from "@reefkv/client"
 import type { StandardSchemaV1 } from "@standard-schema/spec"
 import type { CallOrder } from "../../calls/CallOrder.ts"
 import type { Table } from "../../collections/contract/Table.ts"

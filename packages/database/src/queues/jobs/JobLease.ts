@@ -12,8 +12,7 @@
  * stored, the slot expires, and never before the message's lease. The cost is one more read for a hung handler.
  */
 
-import type { Store } from "@reefkv/client"
-import { aheadOfOthers } from "@reefkv/client"
+import { aheadOfOthers, type Store } from "@reefkv/client"
 import { hasTimeLeft, Renewals } from "../../background/Renewals.ts"
 import { makeSequence } from "../../background/sequence.ts"
 import { errorIn, type KvError } from "../../errors/errors.ts"

@@ -1,7 +1,6 @@
 /** Sends and cancels messages, either in a transaction of the program or in a separate transaction. */
 
-import type { Store } from "@reefkv/client"
-import { checkOptions } from "@reefkv/client"
+import { checkOptions, type Store } from "@reefkv/client"
 import type { CallOrder } from "../../calls/CallOrder.ts"
 import type { Shapes } from "../../collections/shapes/shapes.ts"
 import { errorIn } from "../../errors/errors.ts"

@@ -9,8 +9,7 @@
  * again and writes them, so it conflicts with any consumer, sender or other repair that changes them meanwhile. The
  * repair stores no progress: after a crash it starts again, and a healthy row is only read.
  */
-import type { KvSnapshot, Store } from "@reefkv/client"
-import { yieldToEventLoop } from "@reefkv/client"
+import { type KvSnapshot, type Store, yieldToEventLoop } from "@reefkv/client"
 import type { Background } from "../../background/Background.ts"
 import type { Shapes } from "../../collections/shapes/shapes.ts"
 import { queueMsOf } from "../../format/lanes.ts"
