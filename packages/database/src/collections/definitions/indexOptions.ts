@@ -13,7 +13,8 @@ import {
 } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
 import { partOf } from "../../schemas/libraries/libraries.ts"
-import { outputOfField, outputPartOf, type Schema } from "../../schemas/structure/parts.ts"
+import type { Schema } from "../../schemas/libraries/Part.ts"
+import { outputOfField, outputPartOf } from "../../schemas/structure/parts.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 
 interface Definition {

@@ -5,7 +5,7 @@
  */
 import { KvError } from "../../errors/errors.ts"
 import { unlimited } from "../lists/selectRows.ts"
-import type { Keyed, Listed, Pages, RowFinder } from "../queries/Query.ts"
+import { byRowsOnly, type Keyed, type Listed, type Pages, type RowFinder } from "../queries/Query.ts"
 import type { OpenFind } from "./OpenFind.ts"
 import { type GiveUp, OrderedRows } from "./OrderedRows.ts"
 import { PlannedTotals, totalOf } from "./PlannedTotals.ts"
@@ -27,11 +27,10 @@ import { betterPlanIn, plannedIfLong } from "./Trial.ts"
 const budgetGrowth = 4
 
 export const emptyFinder: RowFinder = {
+  ...byRowsOnly,
   rows: async function* () {},
-  keys: async () => undefined,
   count: async () => 0,
-  total: async () => 0,
-  skip: async () => undefined
+  total: async () => 0
 }
 
 /**

@@ -204,7 +204,7 @@ const finderInIndex = (opened: Opened): Finder => {
     return (async function* () {
       const merging = mergedEntries(opened, limit, expired)
       for (let next = await merging.next(); next.length > 0; next = await merging.next())
-        yield next.map((packed): Keyed => ({ key: join(rows, packed), row: undefined }))
+        yield next.map((packed): Keyed => ({ key: join(rows, packed) }))
     })()
   }
   const skip: Finder["skip"] = async (count) => {

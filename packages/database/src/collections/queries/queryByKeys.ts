@@ -15,9 +15,7 @@ import { aliveKeys, skipKeys } from "./storedKeys.ts"
 export const finderOfKeys = (view: KvSnapshot, collection: string, range: Range, reverse: boolean): Finder => ({
   rows: (limit) => scanRows(view, range, limit, reverse),
   keys: (limit) =>
-    aliveKeys(view, { collection, range, limit, reverse }, (entries) =>
-      entries.map(([key]): Keyed => ({ key, row: undefined }))
-    ),
+    aliveKeys(view, { collection, range, limit, reverse }, (entries) => entries.map(([key]): Keyed => ({ key }))),
   count: (limit) => countKeys(view, { collection, range, limit, reverse }),
   skip: async (limit) => {
     const passed = await skipKeys(view, { collection, range, limit, reverse })

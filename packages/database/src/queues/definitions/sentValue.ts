@@ -5,7 +5,8 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import { isUnchecked, type Schema } from "../../schemas/structure/parts.ts"
+import type { Schema } from "../../schemas/libraries/Part.ts"
+import { isUnchecked } from "../../schemas/structure/parts.ts"
 import { revealed } from "../../schemas/unknownFields/hidden.ts"
 import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
 import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"

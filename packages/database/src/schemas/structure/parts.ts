@@ -2,8 +2,6 @@
 import { partOf } from "../libraries/libraries.ts"
 import { type Field, type LazyPart, memoized, type Part, type Schema } from "../libraries/Part.ts"
 
-export type { Schema }
-
 export const isUnchecked = (schema: Schema): boolean => schema["~standard"].vendor === "reefkv"
 
 /**

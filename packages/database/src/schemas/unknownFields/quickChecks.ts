@@ -3,11 +3,11 @@
  * whether a transform can move them. Each check is prepared once per outline.
  */
 
-import { memoized } from "../libraries/Part.ts"
+import { memoized, type Schema } from "../libraries/Part.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
 import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
 import { anything, isForeign, isOpen, type Option, type Outline, variantsOf } from "../structure/Outline.ts"
-import { isUnchecked, type Schema } from "../structure/parts.ts"
+import { isUnchecked } from "../structure/parts.ts"
 import { childrenOf, type Leaf, leafOf } from "../values/leaves.ts"
 
 const innerOutlinesOf = (option: Option): Array<Outline> => [

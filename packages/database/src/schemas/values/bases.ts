@@ -4,10 +4,10 @@
  */
 
 import { copyOf } from "../../format/values.ts"
+import type { Schema } from "../libraries/Part.ts"
 import type { Fields } from "../structure/Fields.ts"
 import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
 import { anything, type Outline } from "../structure/Outline.ts"
-import type { Schema } from "../structure/parts.ts"
 import { type Container, hasParts, isContainer, outlinesIn, withElements } from "./leaves.ts"
 
 export interface Source {
