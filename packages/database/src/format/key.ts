@@ -37,12 +37,12 @@ export type KeyOf<Types extends ReadonlyArray<KeyPartType>> = {
 }
 
 /** Any prefix of a key, including the whole key: `[number, string]` gives `[] | [number] | [number, string]`. */
-export type PrefixOf<Key extends ReadonlyArray<KeyPart>> = Key extends readonly [
+export type PrefixOf<Parts extends ReadonlyArray<KeyPart>> = Parts extends readonly [
   ...infer Head extends ReadonlyArray<KeyPart>,
   KeyPart
 ]
-  ? Key | PrefixOf<Head>
-  : Key
+  ? Parts | PrefixOf<Head>
+  : Parts
 
 const names = new Map<unknown, string>([
   [Number, "number"],
