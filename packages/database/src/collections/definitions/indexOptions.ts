@@ -15,6 +15,7 @@ import { shown } from "../../format/shown.ts"
 import { partOf } from "../../schemas/libraries/libraries.ts"
 import type { Schema } from "../../schemas/libraries/Part.ts"
 import { outputOfField, outputPartOf } from "../../schemas/structure/parts.ts"
+import { declaredNamesOf } from "../../schemas/validation/declaredNames.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 
 interface Definition {
@@ -164,9 +165,14 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
   return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
 }
 
-/** Returns why no row can have this field or path, or undefined if one can. */
+/** Returns why the schema cannot return this field or path, or undefined if it may. */
 export const whyAbsent = (schema: Schema, field: string): string | undefined => {
-  const part = partAt(schema, (isProperty(schema, field) ? undefined : stepsOf(field)) ?? [field])
+  // `partAt` follows only single objects of zod and valibot. The declared names also cover unions and other libraries.
+  const names = declaredNamesOf(schema)
+  const steps = (names?.has(field) || isProperty(schema, field) ? undefined : stepsOf(field)) ?? [field]
+  const [top = field] = steps
+  if (names?.has(top) === false) return `the schema has no field ${top}; available: ${[...names].join(", ")}`
+  const part = partAt(schema, steps)
   return typeof part === "string" ? part : undefined
 }
 

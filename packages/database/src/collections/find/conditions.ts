@@ -93,6 +93,8 @@ const allows = ({ from, ignoreCase, startsWith, to, values }: Condition, given: 
   return startsWith === undefined || (typeof part === "string" && part.startsWith(startsWith))
 }
 
+export const matchesMissing = (condition: Condition): boolean => allows(condition, null)
+
 /**
  * Conditions must be a plain object. A Map, a promise or URLSearchParams has no own properties, so it would silently
  * match all rows.

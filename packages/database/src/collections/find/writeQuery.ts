@@ -14,7 +14,7 @@ import { comparePositions } from "../ordering/FirstRows.ts"
 import { keptMax } from "../ordering/order.ts"
 import { termsOf } from "../ordering/terms.ts"
 import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"
-import { type Condition, rowTestOf } from "./conditions.ts"
+import { type Condition, matchesMissing, rowTestOf } from "./conditions.ts"
 import type { FindQuery } from "./FindQuery.ts"
 import { fewRows } from "./plan.ts"
 import { rangeOfSource } from "./SourceReader.ts"
@@ -93,14 +93,15 @@ const endsOf = (query: FindQuery, view: KvSnapshot, { field, ignoreCase }: Condi
 
 /**
  * Returns the query of a write. Throws if `unset` names a condition that the program has left undefined. Also throws for
- * a field that the schema cannot return, because `null` would match that field in every row.
+ * `null` in a field that the schema lacks, because a misspelled name would match every row. Other conditions on such a
+ * field match only the rows that store it, as `onWrite` or another version of the program may have.
  */
 export const writeQueryOf = (query: FindQuery, call: string, unset: string | undefined): WriteQuery => {
   const { conditions, declared, definition } = query
   if (unset !== undefined)
     throw errorIn(definition.name, `${call}: ${unset} is undefined. Give it a value, or leave the condition out`)
-  for (const field of conditions.keys()) {
-    const problem = whyAbsent(definition.schema, field)
+  for (const condition of conditions.values()) {
+    const problem = matchesMissing(condition) ? whyAbsent(definition.schema, condition.field) : undefined
     if (problem !== undefined) throw errorIn(definition.name, `${call}: ${problem}`)
   }
   const [byKey] = declared

@@ -1,7 +1,10 @@
 /** The writes of a `find` beside other writers. likeList.test.ts checks that they change the rows of a read. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { type } from "arktype"
+import { Schema } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
+import { z as z3 } from "zod/v3"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 
@@ -108,6 +111,34 @@ describe("a condition on a field that the schema lacks", () => {
   })
 
   test.each([
+    ["Effect", Schema.toStandardSchemaV1(Schema.Struct({ name: Schema.String }))],
+    ["arktype", type({ "+": "delete", name: "string" })],
+    ["zod 3", z3.object({ name: z3.string() })],
+    ["a union", z.union([z.object(fields), z.object({ age: z.number() })])],
+    ["an intersection", z.intersection(z.object(fields), z.object({ age: z.number().optional() }))]
+  ])("is refused with %s", async (_, schema) => {
+    const table = await fill(schema)
+    for (const field of ["nmae", "nmae.first"])
+      await expect(table.find({ [field]: null }).delete()).rejects.toThrow("has no field nmae; available: name")
+    await expect(table.find({}, { anyOf: { nmae: ["Ada", null] } }).delete()).rejects.toThrow("has no field nmae")
+    expect(await table.find({}, { anyOf: { name: ["Ada", null] } }).delete()).toBe(2)
+  })
+
+  test("selects the same rows as a read, unless it matches a missing field", async () => {
+    const onWrite = (person) => ({ ...person, revision: person.name.length })
+    const table = db.in(collection("people", { key: [Number], value: z.object(fields), onWrite }))
+    await table.putMany(["A", "Al", "Ada"].map((name, id) => [id, { name }]))
+    for (const list of [table.find({ revision: 3 }), table.find({}, { to: { revision: 2 } })])
+      expect([await list.count(), await list.delete()]).toEqual([1, 1])
+    expect(await table.list().values()).toEqual([{ name: "Al" }])
+  })
+
+  test.each([
+    ["a plain object of arktype", type({ name: "string" }), "other"],
+    ["a record in an intersection", z.intersection(z.object(fields), z.record(z.string(), z.unknown())), "other"],
+    ["a transform", z.object(fields).transform((person) => ({ ...person, other: null })), "other"],
+    ["a field with a dot in its name", z3.object({ "a.b": z3.string().optional() }), "a.b"],
+    ["a path in one option", z.union([z.object(fields), z.object({ job: z.object({ id: z.int() }) })]), "job.id"],
     ["an optional field", z.object(fields), "note"],
     ["a field of one option", z.union([z.object(fields), z.object({ age: z.number() })]), "age"],
     ["a loose object", z.looseObject(fields), "other"],
