@@ -96,6 +96,17 @@ test.each([
   }
 })
 
+test("a row is still found by its default after a change of its expiry", async () => {
+  const newer = define(item.extend({ state }), { index: ["state"] })
+  await db.indexed(newer)
+  await olderTable().put([1], { item: "tea" })
+  for (const ttl of ["1h", null] as const) {
+    await db.in(newer).expire([1], ttl)
+    expect(await gaps("state")).toHaveLength(1)
+    expect(await ids(byIndexOnly().in(newer).by("state", "open"))).toEqual([1])
+  }
+})
+
 test("pages keep their order, and each version finds its own default", async () => {
   const versions = ["b", "d"].map((name) => define(z.object({ state: z.string().default(name) }), { index: ["state"] }))
   await db.indexed(versions[0])
