@@ -10,7 +10,7 @@ import { inCheckout, open } from "./product.ts"
 import { type Report, scratch } from "./support.ts"
 import { type Model, modelOf, orders, read } from "./workload.ts"
 
-const { salvage }: typeof import("./support.ts") = await import(inCheckout("tests/product/salvage/support.ts"))
+const { salvage }: typeof import("./support.ts") = await import(inCheckout("../tests/product/salvage/support.ts"))
 
 export interface Sample {
   readonly directory: string

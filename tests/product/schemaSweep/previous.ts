@@ -18,9 +18,15 @@ export const loadPrevious = () => (loading ??= load())
 
 export const previousIn = async ({ clock, store }: VirtualStore) => {
   const { library, makeDatabase } = await loadPrevious()
+  // That release knows the views of a transaction by other names.
+  const transaction = (body, options) =>
+    store.transaction(
+      (txn) => body(Object.assign(txn, { frozen: () => txn.frozenView(), unrecorded: () => txn.unrecordedView() })),
+      options
+    )
   const databases: Array<{ close(): Promise<void> }> = []
   const process = (leaseMs: number) => {
-    const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent: () => {}, clock })
+    const db = makeDatabase({ ...store, transaction, close: async () => {} }, { leaseMs, onEvent: () => {}, clock })
     databases.push(db)
     return db
   }

@@ -23,7 +23,9 @@ import { pairsOf } from "./bytes.ts"
 const transfer = (): Promise<typeof import("../../../../packages/ctl/src/transfer/index.ts")> =>
   import(inCheckout("ctl/src/transfer/index.ts"))
 
-const rowStoreOf = ({ db, isEmbedded }: Side) => ({ store: db.raw, isEmbedded })
+const { hostOf } = await import(inCheckout("database/src/index.ts"))
+
+const rowStoreOf = ({ db, isEmbedded }: Side) => ({ store: hostOf(db).store, isEmbedded })
 
 const rawKeysOf = (db: Database, name: string) => Array.fromAsync(db.raw.scan({ prefix: `${name}/` }).strings())
 

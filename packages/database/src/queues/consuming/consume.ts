@@ -61,12 +61,16 @@ export interface Consumer extends AsyncDisposable {
 export const defaultLease: Duration = "30s"
 const concurrencyMax = 1_000
 
-/** Imported on demand, so that a program without consumers starts sooner. */
+/**
+ * Imported on demand, so that a program without consumers starts sooner.
+ * @internal The published declarations would otherwise include the whole consumer.
+ */
 export const consumerLoopModule = onDemand(() => import("./ConsumerLoop.ts"))
 
 /**
  * Starts a consumer. In the result, `stopped` is aborted when the consumer takes no more messages, and `ended` resolves
  * when its jobs have ended too.
+ * @internal
  */
 export const consume = <Input, Output>(
   host: ConsumerHost,
