@@ -78,7 +78,10 @@ export interface Job<Value, Input = unknown> {
   again(value: Input, options?: Omit<SendOptions, "id">, tx?: JobTransaction): Promise<string>
 }
 
-/** What the attempts of one consumer share. */
+/**
+ * What the attempts of one consumer share.
+ * @internal
+ */
 export interface Worker<Output> extends Holder {
   readonly queue: Queue<unknown, Output>
   readonly handle: (job: Job<Output>) => unknown
@@ -121,6 +124,7 @@ const withRows = (tx: JobTransaction): Pick<QueueTables, "in"> => tx as JobTrans
 const isTransaction = (tx: JobTransaction | undefined): boolean =>
   tx === undefined || (typeof tx?.in === "function" && !("transaction" in tx))
 
+/** @internal The published declarations would otherwise include the leases and rows of a queue. */
 export class Attempt<Output> {
   private readonly worker: Worker<Output>
   private readonly taken: Taken
