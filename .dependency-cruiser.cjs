@@ -58,6 +58,17 @@ const partRules = Object.entries(parts).map(([part, allowed]) => ({
   }
 }))
 
+const packageOf = (part) => part.split("/")[0]
+
+/** A package may import what one of its parts may. This also covers entries, and files that belong to no part. */
+const packageRules = [...Map.groupBy(Object.keys(parts), packageOf)].map(([name, own]) => ({
+  name: `package-${name}-imports`,
+  comment: `${name} may import only the packages that are listed for its parts`,
+  severity: "error",
+  from: { path: `^packages/${name}/src/` },
+  to: { path: "^packages/", pathNot: [name, ...own.flatMap((part) => parts[part])].map((one) => `^packages/${packageOf(one)}/`) }
+}))
+
 /** The pattern for the files of a folder. The folder `open` also includes the file `open.ts` beside it. */
 const pathOf = (parent, folder) => `^${parent}/${folder}${folder === "open" ? "[/.]" : "/"}`
 
@@ -253,6 +264,20 @@ Visitor.prototype.visitStatement = function (statement) {
 module.exports = {
   forbidden: [
     ...partRules,
+    ...packageRules,
+    {
+      name: "packages-by-name",
+      comment: "the rules between parts see through an entry only if it is imported by its package's name",
+      severity: "error",
+      from: { path: "^packages/([^/]+)/src/" },
+      to: { path: "^packages/", pathNot: "^packages/$1/", dependencyTypes: ["local"] }
+    },
+    {
+      name: "workloads-know-only-packages",
+      severity: "error",
+      from: { path: "^tests/sim/src/" },
+      to: { path: "^(apps|bench|tests)/", pathNot: "^tests/sim/" }
+    },
     {
       name: "raft-is-pure",
       comment: "one Raft group knows nothing of regions, engines, messages on the wire, or Effect's runtime",

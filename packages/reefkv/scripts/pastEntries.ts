@@ -16,6 +16,8 @@ export interface Definition {
 
 const forwarding = /^export (?:type )?(?:\{([^}]*)\}|\* as (\w+)) from "([^"]+)"/gm
 const ofPackage = /^(import|export) (type )?\{([^}]*)\} from "(@reefkv\/[^"]+)";?/gm
+const wholeOfPackage =
+  /(?:\bimport\(\s*|^import |^(?:import|export) (?:type )?\* (?:as \w+ )?from )"(@reefkv\/[^"]+)"/gm
 
 /** Parses the text between the braces of an import or an export. */
 const specifiersOf = (list: string) =>
@@ -44,11 +46,15 @@ export const definitionOf = (importer: string, specifier: string, name: string):
   return forwarded.get(name) ?? { path: entry, name, specifier }
 }
 
-/** The files that define the names which `source` imports from other packages. */
-export const importedFiles = (importer: string, source: string): ReadonlyArray<string> =>
-  [...source.matchAll(ofPackage)].flatMap(([, , , list = "", specifier = ""]) =>
+/** The files that define the names which `source` imports from other packages. An import of a whole entry uses all its names. */
+export const importedFiles = (importer: string, source: string): ReadonlyArray<string> => [
+  ...[...source.matchAll(ofPackage)].flatMap(([, , , list = "", specifier = ""]) =>
     specifiersOf(list).map(({ name }) => definitionOf(importer, specifier, name).path)
+  ),
+  ...[...source.matchAll(wholeOfPackage)].flatMap(([, specifier = ""]) =>
+    Array.from(forwardedBy(Bun.resolveSync(specifier, dirname(importer))).values(), ({ path }) => path)
   )
+]
 
 /** Rewrites the imports from other packages. Each line keeps its number, so source maps stay right. */
 export const pastEntries = (
