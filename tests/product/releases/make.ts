@@ -1,5 +1,5 @@
 /**
- * `bun packages/reefkv/test/releases/make.ts CHECKOUT`: writes the sample with the programs of an installed checkout, and keeps the
+ * `bun tests/product/releases/make.ts CHECKOUT`: writes the sample with the programs of an installed checkout, and keeps the
  * files in a folder that is named after its commit. Run it for each release, and commit the archives. Existing ones stay.
  * It takes several minutes, of which the handover sample sleeps for four.
  *

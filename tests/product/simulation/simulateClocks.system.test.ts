@@ -1,4 +1,4 @@
-/** Wrong clocks must not fail a correct test. test/mistakes has the programs that they must fail. */
+/** Wrong clocks must not fail a correct test. tests/product/mistakes has the programs that they must fail. */
 import { afterEach, beforeEach, expect, setDefaultTimeout, spyOn, test } from "bun:test"
 import { collection, queue, unchecked } from "reefkv"
 import { simulate } from "reefkv/testing"

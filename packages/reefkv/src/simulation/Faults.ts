@@ -8,7 +8,7 @@
  *
  * Each seed uses only some kinds of faults, because one kind can hide another. The later seeds add clock skew, and
  * alternate between the multi-step faults of LeftWork and BusyIds. The chances were tuned with the programs in
- * test/mistakes.
+ * tests/product/mistakes.
  */
 
 import type { BatchedReply, BatchedRequest } from "@reefkv/client"
