@@ -4,7 +4,7 @@ import workspace from "../../../package.json" with { type: "json" }
 export const RELEASE: string = workspace.version
 
 /** The oldest release whose processes may share a cluster or a directory with this one. */
-const oldestBeside = { major: 0, minor: 13 }
+const oldestBeside = { major: 0, minor: 14 }
 
 /** True if `release`, such as `0.9.0`, may not run beside this one. False for any other text, such as a commit's hash. */
 export const isTooOld = (release: string): boolean => {

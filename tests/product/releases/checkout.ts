@@ -8,7 +8,7 @@ const root = join(import.meta.dir, "../../..")
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache"), "reefkv-releases")
 
 /** The release whose manual must keep working, and the only one that must run beside today's source. */
-export const previousRelease = { version: "0.13", commit: "7633188e" } as const
+export const previousRelease = { version: "0.14", commit: "d6b86d60" } as const
 
 /** False in a copy of the sources without their history. */
 export const hasCommit = (commit: string): boolean =>

@@ -182,7 +182,7 @@ test("an owner with another protocol is refused", async () => {
 })
 
 test.each([
-  ["lacks a flag of 0.12", {}, "a release of ReefKV before 0.13"],
+  ["lacks a flag of 0.12", {}, "a release of ReefKV before 0.14"],
   ["announces an old release", { tellsCleanup: true, release: "0.9.0" }, "ReefKV 0.9.0"]
 ])("an owner that %s is refused, and receives nothing but the guest's release", async (_name, fields, runs) => {
   const directory = newDirectory()
@@ -213,7 +213,7 @@ test("an old copy of the package that has the directory open in this thread is r
   delete owner.embedded.parts[0].pd.pendingCleanup
   expect(await errorOf(open(directory))).toMatchObject({
     reason: "refused",
-    message: expect.stringMatching(/another copy of the package .* upgrade it to 0.13 first/)
+    message: expect.stringMatching(/another copy of the package .* upgrade it to 0.14 first/)
   })
   await owner.put("k", "still open")
 })

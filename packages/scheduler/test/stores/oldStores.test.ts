@@ -21,10 +21,10 @@ const rowsOf = (engine) => {
 }
 
 test.each([
-  ["0.1", started, "a release of ReefKV before 0.13"],
-  ["0.2", { ...started, gitHash: "0.1.0" }, "a release of ReefKV before 0.13"],
+  ["0.1", started, "a release of ReefKV before 0.14"],
+  ["0.2", { ...started, gitHash: "0.1.0" }, "a release of ReefKV before 0.14"],
   ["0.9", ofRelease("0.9.0"), "ReefKV 0.9.0"],
-  ["0.12", ofRelease("0.12.0"), "ReefKV 0.12.0"]
+  ["0.13", ofRelease("0.13.0"), "ReefKV 0.13.0"]
 ])("a store of %s can neither bootstrap nor register, and nothing is written", (_, fields, runs) =>
   run(
     Effect.gen(function* () {
@@ -46,7 +46,7 @@ test.each([
 )
 
 test.each([
-  ["0.13", ofRelease("0.13.0")],
+  ["0.14", ofRelease("0.14.0")],
   ["this release", ofRelease(RELEASE)],
   ["0.100", ofRelease("0.100.0")],
   ["an embedded or simulated store", { apiVersion: "V1" }],
@@ -72,7 +72,7 @@ test("an upgraded scheduler refuses the heartbeats of old stores, and accepts ea
       yield* first.stop
       const log = makeCommandLog(makeMemoryEngine({ disk }))
       const records = [1, 2].flatMap((id) => [
-        { type: "store", store: makeStore(id, ofRelease("0.12.0")) },
+        { type: "store", store: makeStore(id, ofRelease("0.13.0")) },
         { type: "storeRun", storeId: id, run: runOf(7) }
       ])
       yield* log.write(records, { sync: true })
@@ -81,7 +81,7 @@ test("an upgraded scheduler refuses the heartbeats of old stores, and accepts ea
       const heartbeat = (id: number, runId: number) => service.storeHeartbeat(statsOf(id, { run: runOf(runId) }))
       expect(yield* refusalOf(heartbeat(2, 7))).toMatchObject({
         reason: "refused",
-        message: expect.stringContaining("store 2 at store-2:20160 runs ReefKV 0.12.0")
+        message: expect.stringContaining("store 2 at store-2:20160 runs ReefKV 0.13.0")
       })
       expect((yield* service.getStore(2)).stats).toBeUndefined()
       // Another process is told to register, because the record may be older than its upgrade.

@@ -21,16 +21,16 @@ const refusalBeside = (store: Partial<metapb.Store>, before, after) => {
     return yield* Effect.catch(Fiber.join(check), ({ message, reason }) => Effect.succeed(`${reason}: ${message}`))
   }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise)
 }
-const old = { gitHash: "0.12.0" }
+const old = { gitHash: "0.13.0" }
 
 test("a store does not start while the scheduler accepts the heartbeats of an old store", async () => {
   expect(await refusalBeside(old, statsAt(10), statsAt(13))).toStartWith(
-    "refused: store 4 at old:20160 runs ReefKV 0.12.0"
+    "refused: store 4 at old:20160 runs ReefKV 0.13.0"
   )
 })
 
 test.each([
-  ["a running store of 0.13", { gitHash: "0.13.0" }, statsAt(10), statsAt(13)],
+  ["a running store of 0.14", { gitHash: "0.14.0" }, statsAt(10), statsAt(13)],
   ["the record of an old store that the scheduler has not heard", old, undefined, undefined],
   ["an old store that has stopped", old, statsAt(10), statsAt(10)],
   ["an old store that restarts meanwhile", old, statsAt(10), statsAt(13, 12)],

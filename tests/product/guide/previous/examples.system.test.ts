@@ -4,9 +4,9 @@
  * today's tests, unless TEST_ALL_EXAMPLES is set.
  */
 import { afterAll, describe, expect, test } from "bun:test"
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { basename, dirname, join } from "node:path"
+import { basename, join } from "node:path"
 import { scaled } from "../../../../packages/node/src/testing/deadlines.ts"
 import { isBreak } from "../../../../scripts/changelog.ts"
 import { hasNoStrayError, parseCases } from "../../../../scripts/report.ts"
@@ -15,7 +15,7 @@ import { root } from "../../../../scripts/tiers.ts"
 import { run } from "../../installable.ts"
 import { changesWith, hasCommit, previousRelease, releasedText } from "../../releases/checkout.ts"
 import { broken } from "./broken.ts"
-import { library, movedExamples, type Suite, suites, withoutSuite } from "./suites.ts"
+import { movedExamples, type Suite, suites, withoutSuite } from "./suites.ts"
 
 const suiteTimeoutMs = 1_800_000
 /** For the tests that set no timeout of their own. */
@@ -40,17 +40,7 @@ const examplesIn = (text: string, languages?: RegExp): ReadonlyArray<string> =>
     ? [text]
     : [...text.matchAll(/^```(\w+)\n.*?^```$/gms)].filter(([, name]) => languages.test(name)).map(([block]) => block)
 
-const todaysLibrary = "tests/product"
-
-const placesOf = (path: string): ReadonlyArray<string> =>
-  (movedExamples[path] ?? [path.replace(library, todaysLibrary)]).map((one) => join(root, one))
-
-/** The release's tests import its private packages, some of which have other names today. */
-const withTodaysPackages = (test: string): string =>
-  test
-    .replaceAll("@reefkv/process/", "@reefkv/node/")
-    .replaceAll("@reefkv/archive/internal/testing", "../../../backup/src/archive/testing/minio.ts")
-    .replace("{grpc,server,", "{rpc,server,")
+const placesOf = (path: string): ReadonlyArray<string> => (movedExamples[path] ?? [path]).map((one) => join(root, one))
 
 /** Whether each example is still in its file or where it has moved, and each test file still exists. */
 const runsToday = ({ blocks, examples, tests }: Suite): boolean =>
@@ -71,13 +61,7 @@ const makeCopy = async (): Promise<string> => {
   for (const path of files) cpSync(join(root, path), join(folder, path))
   run([process.execPath, "install", "--frozen-lockfile", "--ignore-scripts"], folder)
   for (const path of releasedFiles(suites.flatMap(({ examples, tests }) => [...examples, tests]))) {
-    await Bun.write(join(folder, path), withTodaysPackages(releasedText(path)))
-  }
-  // The release's tests find today's helpers and dependencies in their own folder.
-  for (const path of [...files.filter((one) => one.startsWith(`${todaysLibrary}/`)), `${todaysLibrary}/node_modules`]) {
-    const link = join(folder, path.replace(todaysLibrary, library))
-    mkdirSync(dirname(link), { recursive: true })
-    if (!existsSync(link)) symlinkSync(join(folder, path), link)
+    await Bun.write(join(folder, path), releasedText(path))
   }
   return folder
 }

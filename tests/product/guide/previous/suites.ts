@@ -13,71 +13,71 @@ export interface Suite {
 }
 
 const guides = (names: string): string => `docs/guide/{${names}}.md`
-export const library = "packages/reefkv/test"
+const product = "tests/product"
 
 export const suites: ReadonlyArray<Suite> = [
   {
     name: "programs",
     examples: [
       "packages/reefkv/README.md",
-      "docs/reference/{collections,reports}.md",
-      guides("adapters,collections,deploys,effect,expiry,from-sql,jobs,live,simulate,sql,tenants,transactions,watches")
+      "docs/{reference/collections,internals/find}.md",
+      guides("adapters,collections,deploys,effect,expiry,from-sql,jobs,live,simulate,sql,tenants,transactions")
     ],
     blocks: /^ts$/,
-    tests: `${library}/guide/readme.system.test.ts`
+    tests: `${product}/guide/readme.system.test.ts`
   },
-  { name: "README", examples: ["README.md"], blocks: /^ts$/, tests: `${library}/guide/mainReadme.system.test.ts` },
+  { name: "README", examples: ["README.md"], blocks: /^ts$/, tests: `${product}/guide/mainReadme.system.test.ts` },
   {
     name: "README commands",
     examples: ["README.md"],
     blocks: /^(sh|toml)$/,
-    tests: `${library}/{guide/readmeCommands.system.test,readmeCommands}.ts`
+    tests: `${product}/{guide/readmeCommands.system.test,readmeCommands}.ts`
   },
   // The examples of this page are the rows of its tables.
-  { name: "from SQL", examples: [guides("from-sql")], tests: `${library}/guide/fromSql.test.ts` },
+  { name: "from SQL", examples: [guides("from-sql")], tests: `${product}/guide/fromSql.test.ts` },
   {
     name: "find a bug",
-    examples: [guides("find-a-bug")],
+    examples: [guides("simulate")],
     blocks: /^ts$/,
-    tests: `${library}/mistakes/guide.system.test.ts`
+    tests: `${product}/mistakes/guide.system.test.ts`
   },
   {
     name: "use",
     examples: [guides("use")],
     blocks: /^(sh|ts)$/,
-    tests: `${library}/guide/{guides.system.test.ts,use.ts,Reader.ts,house.sh}`,
+    tests: `${product}/guide/{guides.system.test.ts,use.ts,Reader.ts,house.sh}`,
     only: "use.md"
   },
   {
     name: "operate",
-    examples: [guides("backup,monitoring,operate,recovery,schedulers,security,space")],
+    examples: [guides("backup,import-export,monitoring,operate,recovery,restore,security,space")],
     blocks: /^(sh|ts)$/,
-    tests: `${library}/guide/{guides.system.test.ts,operate.ts,Reader.ts,house.sh}`,
+    tests: `${product}/guide/{guides.system.test.ts,operate.ts,Reader.ts,house.sh}`,
     only: "operate.md"
   },
   {
     name: "scale down",
     examples: [guides("operate")],
     blocks: /^sh$/,
-    tests: `${library}/cli/scaleDown.system.test.ts`
+    tests: `${product}/cli/scaleDown.system.test.ts`
   },
   {
     name: "rights",
     examples: [guides("security")],
     blocks: /^(sh|toml|ts)$/,
-    tests: `${library}/guide/secureGuide.system.test.ts`
+    tests: `${product}/guide/secureGuide.system.test.ts`
   },
   {
     name: "continuous backup",
-    examples: [guides("continuous-backup")],
+    examples: [guides("backup,restore")],
     blocks: /^(sh|ts)$/,
-    tests: `${library}/backup/guide{.system.test,Cluster.system.test,Story}.ts`
+    tests: `${product}/backup/guide{.system.test,Cluster.system.test,Story}.ts`
   },
   {
     name: "move to TiKV",
     examples: [guides("move-to-tikv")],
     blocks: /^(sh|ts)$/,
-    tests: `${library}/{backup/moveGuide.system.test,guide/Reader}.ts`
+    tests: `${product}/{backup/moveGuide.system.test,guide/Reader}.ts`
   },
   {
     name: "rolling upgrade",
@@ -89,7 +89,7 @@ export const suites: ReadonlyArray<Suite> = [
     name: "frameworks",
     examples: [guides("frameworks")],
     blocks: /^tsx?$/,
-    tests: `${library}/frameworks/{sharedModules.test,next.system.test,application,checks,Feed,guide,nextTemplate}.ts`
+    tests: `${product}/frameworks/{sharedModules.test,next.system.test,application,checks,Feed,guide,nextTemplate}.ts`
   },
   ...[
     ["chat", "chat.ts"],
@@ -106,17 +106,10 @@ export const suites: ReadonlyArray<Suite> = [
 ]
 
 /** The release's pages whose examples have moved, with the pages on which today's tests run them. */
-export const movedExamples: Readonly<Record<string, ReadonlyArray<string>>> = {
-  "docs/guide/backup.md": ["docs/guide/backup.md", "docs/guide/restore.md", "docs/guide/import-export.md"],
-  "docs/guide/continuous-backup.md": ["docs/guide/backup.md", "docs/guide/restore.md"],
-  "docs/guide/find-a-bug.md": ["docs/guide/simulate.md"],
-  "docs/guide/schedulers.md": ["docs/guide/operate.md"],
-  "docs/guide/watches.md": ["docs/guide/live.md"],
-  "docs/reference/reports.md": ["docs/reference/collections.md"]
-}
+export const movedExamples: Readonly<Record<string, ReadonlyArray<string>>> = {}
 
 /** Pages whose code blocks are fragments, or need other languages or tools. The check of names covers their commands and options. */
 export const withoutSuite: ReadonlyArray<string> = [
-  guides("archives,embedded-cluster,import-export,kubernetes,placement,restore,status,test,tikv-programs"),
-  "docs/reference/{api,command-line,moving}.md"
+  guides("directories,embedded-cluster,kubernetes,test"),
+  "docs/reference/{api,command-line}.md"
 ]

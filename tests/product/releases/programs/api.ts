@@ -73,9 +73,6 @@ const leftOut: ReadonlyArray<string> = [
   "Database#backup",
   "Database#flushBackup",
   "Database#restore",
-  // Today's code refuses it.
-  "CollectionOptions#fresh",
-  "SendOptions#fresh",
   // `Database#close` calls it.
   "ByteStore#close",
   // These are optional members, which only snapshots have.

@@ -179,7 +179,7 @@ test("a member neither moves nor joins beside a member of 0.3, which cannot foll
   const member = group.at("b").member!
   const { hello } = member
   member.hello = (request) => ({ ...hello(request), followsMoves: false })
-  const refusal = "the scheduler at b:2379 runs a release of ReefKV before 0.13"
+  const refusal = "the scheduler at b:2379 runs a release of ReefKV before 0.14"
   start(group, "d", "d", ["b"])
   expect(String(errorOf(group, "d"))).toContain(refusal)
   group.kill("a")

@@ -99,6 +99,7 @@ const query = (p: Program, subject: Subject) => {
     from: { id: p.rng.below(2) },
     to: { id: idCount },
     startsWith: { [subject.unique]: p.mistake(0.5) ? "a" : "" },
+    ignoreCase: [subject.unique],
     sort: [{ on: "team", reverse: p.rng.chance(0.5) }]
   }
   const options = { ...p.some(conditions), ...paging }

@@ -1,31 +1,14 @@
 /** Reads all keys of a database as bytes, below the code that a comparison tests. */
 
 import { unpackAny } from "../../../../../packages/database/src/format/key.ts"
-import { decodeRow, decodeValue, encodeValue } from "../../../../../packages/database/src/index.ts"
+import { decodeRow, decodeValue } from "../../../../../packages/database/src/index.ts"
 import { show } from "./show.ts"
 import { isRealTime } from "./way.ts"
 
 export const queueName = "jobs"
 /** The keys of that queue's rows and of locks. Their values hold timestamps and stacks, so they are decoded. */
 const withTimestamps = /^\["(jobs", 0|", 1|", 3)\b/
-const queueShape = '["jobs", 2]'
-
-/**
- * The fields of those values that 0.13 does not store, and a lock's token, which 0.13 counts from 1. A difference in
- * stored data would end the comparison of a program at its first job or lock.
- */
-const uncompared = ["isRepaired", "isSuccessor", "token"]
-const compared = (value) =>
-  value?.constructor === Object
-    ? Object.fromEntries(Object.entries(value).filter(([field]) => !uncompared.includes(field)))
-    : value
-
-/** Removes the marks by which tools see an unfinished backfill. 0.13 lacks them, and they stay if a migration fails. */
-const withoutDue = (bytes: Uint8Array): Uint8Array => {
-  const shape = decodeValue(bytes)
-  const fresh = shape.fresh?.map(({ due: _, ...one }) => one).filter((one) => one.migrations > 0 || one.hasDefault)
-  return fresh === undefined ? bytes : encodeValue({ ...shape, fresh })
-}
+const shape = /^\["\w+", 2\]$/
 
 /** The keys that programs write through `db.raw`, and index entries, which can hold a null. */
 const noTuple = /^(\w|%02(?!jobs)\w+%00%15%01)/
@@ -42,11 +25,10 @@ const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
   if (noTuple.test(printable(key))) return `${printable(key)} = ${value === undefined ? "deleted" : printable(value)}`
   const parts = unpackAny(key, [])
   if (value === undefined) return `${show(parts)} = deleted`
-  if (show(parts) === queueShape) return `${queueShape} = ${show(compared(decodeValue(value)))}`
-  if (/^\["\w+", 2\]$/.test(show(parts))) return `${show(parts)} = ${printable(withoutDue(value))}`
+  if (shape.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   if (!isRealTime && !withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   const { encoded, ...header } = decodeRow(value)
-  return `${show(parts)} = ${show([header, compared(decodeValue(encoded))])}`
+  return `${show(parts)} = ${show([header, decodeValue(encoded)])}`
 }
 
 /** Returns a function that lists the keys that have changed since its last call. */
