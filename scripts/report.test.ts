@@ -2,7 +2,7 @@ import { expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { hasNoStrayError, parseReport, slowestFiles } from "./report.ts"
+import { hasNoStrayError, parseReport } from "./report.ts"
 
 test("the report of a real run counts its tests and names those that failed", () => {
   const folder = mkdtempSync(join(tmpdir(), "reefkv-report-"))
@@ -57,11 +57,4 @@ test("a long message keeps its start and its end", () => {
 
 test("a missing report is a failure", () => {
   expect(parseReport("")).toMatchObject({ passed: 0, failed: 1 })
-})
-
-test("the slowest files come first", () => {
-  expect(slowestFiles(JSON.stringify({ version: 1, files: { b: 3_000, c: 100, a: 3_500 } }), 2)).toEqual([
-    ["a", 3.5],
-    ["b", 3]
-  ])
 })

@@ -1,4 +1,4 @@
-/** Reads the JUnit report, the summary and the timings of `bun test`. */
+/** Reads the JUnit report and the summary of `bun test`. */
 
 export interface Report {
   readonly passed: number
@@ -66,15 +66,3 @@ export const parseCases = (xml: string): ReadonlyArray<TestCase> =>
       isSkipped: skipped !== undefined
     })
   )
-
-/** The files that took longest, slowest first, from the file that `bun test --update-timings` writes. */
-export const slowestFiles = (
-  timings: string,
-  count: number
-): ReadonlyArray<readonly [file: string, seconds: number]> => {
-  const { files }: { files: Record<string, number> } = JSON.parse(timings)
-  return Object.entries(files)
-    .map(([file, ms]) => [file, ms / 1000] as const)
-    .sort((a, b) => b[1] - a[1])
-    .slice(0, count)
-}

@@ -1,13 +1,14 @@
 /** Runs `bun test`, and counts from its report what really ran. */
 
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises"
+import { mkdtemp, rm } from "node:fs/promises"
 import { getPriority, setPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { scaled, timeScale } from "../packages/node/src/testing/deadlines.ts"
 import { quietOutput } from "./quietOutput.ts"
-import { hasNoStrayError, parseCases, parseReport, type Report, slowestFiles, type TestCase } from "./report.ts"
+import { hasNoStrayError, parseCases, parseReport, type Report, type TestCase } from "./report.ts"
 import { isCrowded, root } from "./tiers.ts"
+import { readTimes, recordTimes } from "./times.ts"
 
 /** For one test; a bound on hanging, generous because machines are slow at times. */
 export const testTimeoutMs = scaled(120_000)
@@ -17,8 +18,7 @@ export const concurrentTestsMax = 8
 const crowdedTestsMax = 2
 export const concurrencyFlag = (files: ReadonlyArray<string>): string =>
   `--max-concurrency=${files.every(isCrowded) ? crowdedTestsMax : concurrentTestsMax}`
-const slowestShown = 40
-const quietSlowestShown = 10
+const costliestShown = 10
 /** On Linux such a process gets a third of the time of a normal one. */
 export const lowPriority = 5
 /** On Linux such a process gets a ninth of the time of a normal one. */
@@ -128,12 +128,10 @@ export const runTests = async (
 ): Promise<Report> => {
   const folder = await mkdtemp(join(tmpdir(), "reefkv-test-"))
   const file = Bun.file(join(folder, "report.xml"))
-  const timings = join(folder, "timings.json")
-  await writeFile(timings, JSON.stringify({ version: 1, files: {} }))
+  const timesFile = join(folder, "times.tsv")
   const scale = timeScaleAt(priority)
   const flags = [
-    `--timings=${timings}`,
-    "--update-timings",
+    `--preload=${join(import.meta.dir, "timesPreload.ts")}`,
     `--timeout=${Math.ceil((scale / timeScale) * testTimeoutMs)}`,
     "--reporter=junit",
     `--reporter-outfile=${file.name}`
@@ -150,6 +148,7 @@ export const runTests = async (
         npm_config_allow_scripts: undefined,
         ...(priority !== undefined && { TEST_TIME_SCALE: `${scale}` }),
         ...env,
+        TEST_TIMES: timesFile,
         // Where Bun detects a coding agent, it does not name the files that pass.
         ...(quiet && { AGENT: "0" }),
         AWS_EC2_METADATA_DISABLED: "true"
@@ -167,16 +166,16 @@ export const runTests = async (
   const unfinished = xml === "" ? quiet?.lastFile() : undefined
   if (code !== 0 || xml === "") quiet?.printFailures()
   quiet?.close()
-  // Bun also saves the given timings of files that have not run.
-  const slowest = slowestFiles(await readFile(timings, "utf8"), Number.POSITIVE_INFINITY)
-    .filter(([name]) => quietFiles?.includes(name) ?? true)
-    .slice(0, quietFiles === undefined ? slowestShown : quietSlowestShown)
+  const times = readTimes(timesFile)
+  recordTimes(times)
   await rm(folder, { recursive: true })
   const cpuSeconds = (Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6).toFixed(0)
   const endSeconds = (performance.now() / 1000).toFixed(0)
-  console.log(`\nThe slowest files of a run that ended after ${endSeconds} s, and used ${cpuSeconds} s of CPU time:`)
-  for (const [name, seconds] of slowest) {
-    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`)
+  console.log(`\nThe costliest files of a run that ended after ${endSeconds} s, and used ${cpuSeconds} s of CPU time:`)
+  for (const one of times.slice(0, costliestShown)) {
+    console.log(
+      `${one.cpuSeconds.toFixed(1).padStart(7)} s of CPU in ${one.seconds.toFixed(1).padStart(5)} s  ${one.file}`
+    )
   }
   // `--only-failures` hides these names, and a test that is always skipped would go unnoticed.
   for (const test of parseCases(xml)) {

@@ -1,4 +1,4 @@
-/** Reads the tests' sources to find which tests `REEFKV_SEED` reaches, and which have a constant seed. */
+/** Reads the tests' sources to find which tests `REEFKV_SEED` and `TEST_HUNT` reach, and which have a constant seed. */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { root, testFiles } from "./tiers.ts"
@@ -78,6 +78,10 @@ export const seededFiles = (): ReadonlyArray<string> => {
   const seeded = new Set(seededAmong(testSources()))
   return testFiles().filter((file) => seeded.has(file))
 }
+
+/** The files of which CI runs only a sample, because they import sample.ts. */
+export const sampledFiles = (sources = testSources()): ReadonlyArray<string> =>
+  [...sources].filter(([, text]) => text.includes('/scripts/sample.ts"')).map(([file]) => file)
 
 /**
  * In the options of a property, a seed takes precedence over the one that seed.ts sets. A new global configuration
