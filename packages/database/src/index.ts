@@ -218,6 +218,7 @@ export { checkKeyFields, fieldOf, keyInOutput } from "./collections/definitions/
 export { keepIds, lockLastId } from "./collections/keys/serialIds.ts"
 export { findOrphans } from "./collections/references/findOrphans.ts"
 export { isSelfRefusal } from "./collections/references/selfRefusals.ts"
+export { faultyValue, isRowFault } from "./collections/rows/faultyValue.ts"
 export { PackedRows } from "./collections/rows/PackedRows.ts"
 export { findRow } from "./collections/rows/RowStore.ts"
 export { readValue, valueToStore, valueWithTimes } from "./collections/rows/readValue.ts"

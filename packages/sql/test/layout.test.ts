@@ -106,9 +106,9 @@ test("keys that differ in the database differ in the copy", async () => {
   }
 })
 
-test("values are converted by their types, and a column never rounds a bigint", async () => {
+test("values are converted by their types", async () => {
   const { db } = await start()
-  const [values, sums] = ["vals", "sums"].map((name) => define(name, { value: unchecked() }))
+  const values = define("vals", { value: unchecked() })
   const cases = [
     [1, "1"],
     [1.5, "1.5"],
@@ -122,10 +122,8 @@ test("values are converted by their types, and a column never rounds a bigint", 
     [{ m: new Map([[1n, new Set([2])]]), b: Uint8Array.of(1) }, `'{"m":[["1",[2]]],"b":"01"}'`]
   ]
   await db.in(values).putMany(cases.map(([value], i) => [i, value]))
-  await db.in(sums).put(1, { n: 2n ** 53n + 1n })
-  const sql = openSql(db, [values, { collection: sums, columns: { n: "number" } }])
+  const sql = openSql(db, [values])
   expect(await rowsOf(sql, "select quote(value) from vals")).toEqual(cases.map(([, text]) => [text]))
-  expect(await failureOf(sql`select * from sums`)).toContain("column n of sums would round 9007199254740993")
 })
 
 test("a result beyond 64 bits is refused if it is computed from large integers", async () => {

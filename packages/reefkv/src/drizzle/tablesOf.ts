@@ -20,22 +20,27 @@ const asNumber: Decoder = (cell, column) => {
 const asDate: Decoder = (cell, column) => {
   const date = new Date((typeof cell === "string" && timestampOf(cell)?.iso) || Number.NaN)
   if (!Number.isNaN(date.getTime())) return date
-  const advice = "Compute a date with datetime(), as in datetime(seconds, 'unixepoch')"
+  const advice = "Correct the row, or compute a date with datetime(), as in datetime(seconds, 'unixepoch')"
   throw errorIn("drizzle", `${shown(cell)} is no ISO timestamp, which the type of ${column} needs. ${advice}`)
+}
+
+const asBigint: Decoder = (cell, column) => {
+  if (typeof cell === "number") return Number.isSafeInteger(cell) ? BigInt(cell) : refuseRounding(cell, column)
+  return typeof cell === "string" && /^[+-]?\d+$/.test(cell) ? BigInt(cell) : cell
 }
 
 /**
  * The decoder for each column type. Drizzle never calls a decoder for NULL. With `mapWith`, a decoder also gets
- * computed values, such as a sum.
+ * computed values, such as a sum. The cell of a faulty row can have another type, and is returned as it is, unless it
+ * could also be a wrongly computed date or bigint.
  */
 const decoders: Readonly<Record<ColumnType, Decoder>> = {
   string: (cell) => cell,
   any: (cell) => cell,
   number: asNumber,
   integer: asNumber,
-  bigint: (cell, column) =>
-    typeof cell === "number" && !Number.isSafeInteger(cell) ? refuseRounding(cell, column) : BigInt(String(cell)),
-  boolean: (cell) => Boolean(cell),
+  bigint: asBigint,
+  boolean: (cell) => (typeof cell === "number" || typeof cell === "bigint" ? Boolean(cell) : cell),
   date: asDate,
   json: (cell, column) => (typeof cell === "string" ? JSON.parse(cell) : asNumber(cell, column))
 }

@@ -1,5 +1,6 @@
 /** What a program can do with the rows of a collection: in a transaction, in a snapshot, or directly. */
 import type { SignalOptions } from "@reefkv/client"
+import type { CollectionError } from "../../errors/errors.ts"
 import type { KeyPart, PrefixOf } from "../../format/key.ts"
 import type { Duration } from "../../time/duration.ts"
 import type { IndexName, NullIn, ValueAt } from "../definitions/IndexOn.ts"
@@ -189,6 +190,11 @@ export type RowChange<Key, Value> = {
    * transaction's changes repeats all changes of that transaction.
    */
   readonly revision: bigint
+  /**
+   * Set if the row does not fit the definition, for example because an older program has written it. It is the error
+   * that `get` throws for the row, and `value` then need not have its type.
+   */
+  readonly error?: CollectionError
 } & ({ readonly type: "put"; readonly value: Value } | { readonly type: "delete"; readonly value: undefined })
 
 /** Yields every committed change once, in commit order. The watch ends when you leave the loop or abort `signal`. */

@@ -9,7 +9,8 @@ import type { RowChange, RowWatch, WatchOptions } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import { checkedKey } from "../keys/rowKeys.ts"
-import { returnedValue } from "../rows/returnedValue.ts"
+import { faultyValue, isRowFault } from "../rows/faultyValue.ts"
+import { returnedValue, visibleValue } from "../rows/returnedValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends IndexFields>(
@@ -28,7 +29,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
   }
   const range = tuplesWith(start)
   const changes = store.watch({ ...range, signal, ...(since === undefined ? {} : { since }) })
-  // The casts to `K` and `O` are safe, because the collection's types hold for everything that was written through it.
+  // The casts to `K` and `O` are safe for all that was written through the collection. A faulty row gets an `error`.
   const changeOf = async (
     packed: Uint8Array,
     value: Uint8Array | undefined,
@@ -36,11 +37,13 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
   ): Promise<RowChange<K, O>> => {
     const key = unpackKey(packed.subarray(rows.length), keyTypes) as unknown as K
     if (value === undefined) return { type: "delete", key, value, revision }
-    return {
-      type: "put",
-      key,
-      value: (await returnedValue({ shapes }, definition, decodeRow(value), packed)) as O,
-      revision
+    const row = decodeRow(value)
+    try {
+      return { type: "put", key, value: (await returnedValue({ shapes }, definition, row, packed)) as O, revision }
+    } catch (error) {
+      if (!isRowFault(error)) throw error
+      const faulty = await faultyValue(definition, row, packed, shapes, error)
+      return { type: "put", key, value: (await visibleValue(definition, packed, faulty)) as O, revision, error }
     }
   }
   const iterate = (): AsyncIterator<RowChange<K, O>> => {

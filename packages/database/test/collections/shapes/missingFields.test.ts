@@ -72,13 +72,6 @@ test.each(Object.keys(requiring))("keys, patch, update and delete work on such a
   expect(await rows.list().sum("cents")).toBe(3)
 })
 
-test("a watch fails", async () => {
-  const watch = db.in(define(priced)).watch()
-  await watch.ready
-  await store(oneOld)
-  await expect(Array.fromAsync(watch)).rejects.toMatchObject(refusal)
-})
-
 const nothing = () => undefined
 const lenientZod = (lib) => [
   ...[
