@@ -8,7 +8,7 @@ import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
 import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
 import { consumerLoopModule } from "../queues/consuming/consume.ts"
-import { passingFieldsModule } from "../schemas/unknownFields/patched.ts"
+import { passingFieldsModule } from "../schemas/unknownFields/converted.ts"
 
 type Changes = typeof import("./rareChanges.ts")
 

@@ -45,11 +45,10 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     standard(transformed(object({ name: string, ...fields }), (row) => ({ ...row, ...compute(row) })))
 
   test.each([
-    ["cents", number, 4.5, (euros) => euros * 100, "changes"],
-    ["a salted hash", string, "secret", (text) => `${text}#${crypto.randomUUID()}`, "changes"],
-    ["a duration that becomes a time", number, 60, (seconds) => tick() + seconds * 1_000, "changes"],
-    ["text that becomes a date", string, "2020-01-01", (text) => new Date(text), "refuses"]
-  ])("each write refuses %s", async (_, input, field, convert, verb) => {
+    ["cents", number, 4.5, (euros) => euros * 100],
+    ["a salted hash", string, "secret", (text) => `${text}#${crypto.randomUUID()}`],
+    ["a duration that becomes a time", number, 60, (seconds) => tick() + seconds * 1_000]
+  ])("each write refuses %s", async (_, input, field, convert) => {
     const value = rowWith({ field: transformed(input, convert) })
     const [table, row] = [tableOf(value), { name: "a", field }]
     await raw().put(1, { name: "a" })
@@ -62,7 +61,7 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
       () => table.patch(1, { field }),
       () => db.in(queue("jobs", { value })).send(row)
     ]) {
-      await expect(write()).rejects.toThrow(new RegExp(`field: the schema ${verb} its own output.*or in onWrite`))
+      await expect(write()).rejects.toThrow(/field: the schema changes its own output.*or in onWrite/)
     }
     expect(await raw().list().values()).toEqual([{ name: "a" }])
   })

@@ -48,6 +48,8 @@ interface Put extends Pick<RowEncoder, "definition"> {
   readonly details: CollectionErrorDetails
   readonly encode: (output: unknown) => Uint8Array
   readonly isInsert: boolean
+  /** True if the write keeps what the schema does not know of the stored row. */
+  readonly keepsUnknowns: boolean
 }
 
 /** Validates the value, and decides how much of it must be kept for the merge. */
@@ -58,8 +60,11 @@ export function* checkedWithUnknowns(put: Put, value: unknown, { declared, decla
     ? withBaseOf(value, { ...value, ...Object(declaredCopy ?? takenCopyOf(declared)) })
     : declaredCopy
   let output: unknown
+  let asInput: unknown
   try {
-    output = yield* awaited(validatedNow(schema, value, put.details, (one) => one))
+    const result = yield* awaited(validatedNow(schema, value, put.details, (...both) => both))
+    output = result[0]
+    asInput = result[1]
   } catch (error) {
     // The schema may refuse only what the stored row has too, so the refusal waits until that row has been read.
     if (!(error instanceof CollectionError) || withSurplus === undefined) throw error
@@ -67,8 +72,26 @@ export function* checkedWithUnknowns(put: Put, value: unknown, { declared, decla
   const isSurplusStripped = output !== undefined && Object.is(withoutSurplus(schema, output), output)
   if (!isSurplusStripped) return yield* toBeMerged(put, takenCopyOf(withSurplus) ?? withSurplus, output)
   if (hasNestedUnknowns(schema, declaredCopy, output)) return yield* toBeMerged(put, declaredCopy, output)
-  return { output, encoded: put.encode(output) }
+  return encodedPut(put, output, asInput)
 }
+
+/**
+ * Encodes an output that has no unknown parts. If the stored row has some, the schema runs again on the output. That is
+ * impossible for a converted field, so such a put retains `asInput`.
+ */
+export const encodedPut = (put: Put, output: unknown, asInput: unknown): PutValue => {
+  const encoded = put.encode(output)
+  if (asInput === undefined || !put.keepsUnknowns) return { output, encoded }
+  const retained = declaredPartOf(put.definition.schema, asInput)
+  return { output, encoded, retained, merge: mergeIfUnknowns(put, retained, encoded) }
+}
+
+const mergeIfUnknowns =
+  (put: Put, retained: unknown, encoded: Uint8Array) =>
+  async (stored: unknown, key: Uint8Array): Promise<Uint8Array> =>
+    stored !== undefined && mayHaveUnknowns(put.definition.schema, stored)
+      ? mergeOf(put, retained)(stored, key)
+      : encoded
 
 /** An unknown library shows unknown parts only by removing them. If it has not, it need not run again in the write. */
 const hasNestedUnknowns = (schema: Schema, input: unknown, output: unknown): boolean =>

@@ -8,6 +8,7 @@ import { copyOf } from "../../format/values.ts"
 import { partOf } from "../libraries/libraries.ts"
 import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "../libraries/Part.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
+import { basicTypeOf } from "../structure/Output.ts"
 import { isUnchecked, mayHaveDefaults } from "../structure/parts.ts"
 import { deepCopyOf } from "../values/copies.ts"
 
@@ -38,21 +39,26 @@ export const withDefaults = (schema: Schema, row: unknown, added?: Added, comput
  */
 const filled = (schema: Schema, row: unknown, added: Added | undefined, computes: boolean): unknown => {
   const pending: Array<unknown> = []
-  let needsWhole = false
-  const add = (value: unknown, output: unknown, parent: Trail): void => {
-    const adding = andThen(output, (ready) => addAbsent(value, ready, added, parent))
+  const inWholeRow: Array<() => void> = []
+  const add = (value: unknown, output: unknown, parent: Trail, ifRefused?: () => void): void => {
+    const adding = andThen(output, (ready) =>
+      ready === undefined ? ifRefused?.() : addAbsent(value, ready, added, parent)
+    )
     if (adding instanceof Promise) pending.push(adding)
   }
-  const fill = (part: Part, value: unknown, parent: Trail): void => {
+  /** `isRefused` is true if the schema has refused an enclosing value, as it does if that has a converted field. */
+  const fill = (part: Part, value: unknown, parent: Trail, isRefused: boolean): void => {
     if (typeof value !== "object" || value === null || !mayHaveDefaults(part)) return
-    if (runsAsWhole(part)) {
-      if (!isIncomplete(part, value, computes, true)) return
-      if (part.schema === undefined) needsWhole = true
-      else add(value, outputFor(part.schema, deepCopyOf(value)), parent)
-      return
-    }
-    for (const inner of part.inner ?? []) fill(inner(), value, parent)
-    for (const [step, inner, child] of childrenOf(part, value)) fill(inner(), child, { step, parent })
+    const fillRefused = () => (part.isOpaque || part.hasTransform ? undefined : fillParts(part, value, parent, true))
+    if (!runsAsWhole(part)) fillParts(part, value, parent, isRefused)
+    else if (!isIncomplete(part, value, computes, true)) return
+    else if (part.schema !== undefined) add(value, outputFor(part.schema, deepCopyOf(value)), parent, fillRefused)
+    else if (isRefused) fillRefused()
+    else inWholeRow.push(fillRefused)
+  }
+  const fillParts = (part: Part, value: object, parent: Trail, isRefused: boolean): void => {
+    for (const inner of part.inner ?? part.input ?? membersFor(part, value)) fill(inner(), value, parent, isRefused)
+    for (const [step, inner, child] of childrenOf(part, value)) fill(inner(), child, { step, parent }, isRefused)
     if (!isFields(value)) return
     for (const { make, name } of defaultedFieldsOf(part)) {
       if (value[name] !== undefined) continue
@@ -60,9 +66,29 @@ const filled = (schema: Schema, row: unknown, added: Added | undefined, computes
       add(value, output, parent)
     }
   }
-  fill(partOf(schema), row, undefined)
-  if (needsWhole) add(row, outputFor(schema, deepCopyOf(row)), undefined)
-  return pending.length === 0 ? row : Promise.all(pending).then(() => row)
+  fill(partOf(schema), row, undefined, false)
+  if (inWholeRow.length > 0) {
+    add(row, outputFor(schema, deepCopyOf(row)), undefined, () => {
+      for (const fillRefused of inWholeRow) fillRefused()
+    })
+  }
+  const finished = (): unknown => (pending.length === 0 ? row : Promise.all(pending.splice(0)).then(finished))
+  return finished()
+}
+
+/** Returns all sides of an intersection, or the member of a union if no other member can describe the value. */
+const membersFor = ({ isIntersection, members = [] }: Part, value: object): ReadonlyArray<LazyPart> => {
+  if (isIntersection) return members
+  const type = basicTypeOf(value)
+  const possible = members.filter((member) => {
+    const { kind, literals } = member()
+    if (literals !== undefined && member().input === undefined) return false
+    return (
+      !(kind !== type && (requiredKinds.has(kind) || kind === "null" || kind === "undefined")) &&
+      !(isFields(value) && isOtherMember(member(), value))
+    )
+  })
+  return possible.length === 1 ? possible : []
 }
 
 type Check = (value: unknown) => boolean

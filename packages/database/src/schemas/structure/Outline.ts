@@ -26,6 +26,8 @@ export type Option = Kind & {
   readonly part?: Part
   /** True if the only transforms are the library's own functions that trim a string or change its case. */
   readonly isTidied?: boolean
+  /** True if the library converts other values to this type. */
+  readonly isCoercing?: boolean
   /** True if the option is a side of an intersection. */
   readonly isSide?: boolean
   /** True if a function gets the input first, and may read fields that the option does not list. */

@@ -24,6 +24,7 @@ const outlineOf = memoized((part: Part): Outline => {
     options = optionsOf(part).map((option) => ({
       ...option,
       part,
+      ...(part.isCoercing && { isCoercing: true }),
       ...(part.isIntersection && { isSide: true }),
       ...(part.mayRepair && part.hasTransform && { isPreprocessed: true }),
       ...(part.hasTransform && { hasTransform: true, isTidied: part.isTidied === true })

@@ -3,7 +3,6 @@
  * succeeds if an untouched field violates a constraint, because an earlier schema may have allowed its value.
  */
 
-import { onDemand } from "../../calls/onDemand.ts"
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../errors/errors.ts"
 import { shown } from "../../format/shown.ts"
 import { outputFor, pathOf, type Schema } from "../libraries/Part.ts"
@@ -17,11 +16,9 @@ import { inDoubt } from "../validation/validated.ts"
 import { takenCopyOf } from "../values/copies.ts"
 import { countNaN } from "../values/leaves.ts"
 import { without } from "../values/paths.ts"
+import { skipping } from "./converted.ts"
 import { declaredPartOf } from "./hidden.ts"
 import { rewrittenInPart } from "./untouched.ts"
-
-/** Few rows have an invalid field that a patch must skip. */
-export const passingFieldsModule = onDemand(() => import("../libraries/passingFields.ts"))
 
 /** Validates the fields of a patch as far as that is possible without a row, and returns a copy. */
 export const checkedPatch = (schema: Schema, fields: unknown, details: CollectionErrorDetails): Fields => {
@@ -73,8 +70,7 @@ function* throughSchema(
     const issues = error instanceof CollectionError ? error.issues : []
     const skipped = issues.length > 0 && outline !== undefined ? untouchedIn(outline, stored, fields, issues) : []
     if (skipped.length === 0) throw error
-    const { passingFields } = passingFieldsModule.loaded ?? (yield* awaited(passingFieldsModule.load()))
-    const passing = yield* awaited(passingFields(schema, skipped))
+    const passing = yield* skipping(schema, skipped)
     if (outline !== undefined && (yield* computesFromMissing(passing, outline, row, skipped))) throw error
     value = yield* write(passing)
     // A transform that computes with a skipped value of the wrong type, or with a missing one, usually gets NaN.

@@ -7,7 +7,7 @@
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../errors/errors.ts"
 import { expandsBeyond } from "../../format/expansion.ts"
 import { shown } from "../../format/shown.ts"
-import type { Schema } from "../libraries/Part.ts"
+import { pathOf, type Schema, tried } from "../libraries/Part.ts"
 import { inputOutlineOf, outlineOfOutput } from "../structure/inputOutlineOf.ts"
 import { awaited, type Steps } from "../validation/steps.ts"
 import { validatedNow } from "../validation/validated.ts"
@@ -15,8 +15,9 @@ import { baseOf, type Source } from "../values/bases.ts"
 import { isEqual, orElse } from "../values/compare.ts"
 import { deepCopyOf, takenCopyOf } from "../values/copies.ts"
 import { nameOfLeaf } from "../values/leaves.ts"
+import { convertedFieldsOf, skipping } from "./converted.ts"
 import { droppedError, refuseDropped } from "./droppedFields.ts"
-import { lackedBy, outputOfStored, returned, revealed, undeclaredIn, withFieldsOf } from "./hidden.ts"
+import { declaredPartOf, lackedBy, outputOfStored, returned, revealed, undeclaredIn, withFieldsOf } from "./hidden.ts"
 import { paired } from "./Pair.ts"
 import { mayHaveUnknowns, transformsContainers, unknownsIn } from "./quickChecks.ts"
 import { split } from "./unknownParts.ts"
@@ -43,6 +44,16 @@ export const freshIn = (name: string, options: { readonly fresh?: boolean } | un
 export const mayHoldStored = (schema: Schema, value: unknown): boolean =>
   // A value that is too large or cannot be read is left for the validation to refuse.
   baseOf(value) !== undefined || orElse(() => !expandsBeyond(value) && mayHaveUnknowns(schema, value), false)
+
+/** Works like `outputOfStored`, but skips the converted fields for which the schema refuses the row. */
+function* outputAround(schema: Schema, stored: unknown): Steps<unknown> {
+  const output = yield* awaited(outputOfStored(schema, stored))
+  const converted = output === undefined ? convertedFieldsOf(schema, stored) : []
+  if (converted.length === 0) return output
+  const issues = (yield* awaited(tried(schema, declaredPartOf(schema, stored))))?.issues ?? []
+  const refused = converted.filter((name) => issues.some((issue) => (pathOf(issue)[0] ?? name) === name))
+  return yield* awaited(outputOfStored(yield* skipping(schema, refused), stored))
+}
 
 /** Returns the value that an update stores. `change` gets the stored value without its hidden fields, and may change it. */
 export function* rewritten(
@@ -75,7 +86,7 @@ export function* writtenOver(
   const stored = base?.source.schema === schema ? base.stored : atKey
   const declared = inputOutlineOf(schema)
   const computes = declared === undefined || transformsContainers(declared)
-  const before = computes ? yield* awaited(outputOfStored(schema, stored)) : undefined
+  const before = computes ? yield* outputAround(schema, stored) : undefined
   const outline = declared ?? outlineOfOutput(before)
   const computed = new Set(unknownsIn(outline, before).map(nameOfLeaf))
   const pair = paired(given, { source, stored, outline })

@@ -2,10 +2,10 @@
  * A write never changes a stored field that the caller did not touch. A schema could do that to a row that an earlier
  * schema has written, so such a write is refused. Computed fields are exempt, because the schema is their only source.
  */
-import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import { outputFor, type Schema } from "../libraries/Part.ts"
+import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
+import { outputFor, pathOf, type Schema } from "../libraries/Part.ts"
 import type { Outline } from "../structure/Outline.ts"
-import { mayChangeFields } from "../structure/parts.ts"
+import { mayChangeFields, mayTransform } from "../structure/parts.ts"
 import { hasNearTime, isBetween } from "../validation/generated.ts"
 import { awaited, type Steps } from "../validation/steps.ts"
 import { inDoubt } from "../validation/validated.ts"
@@ -15,6 +15,7 @@ import { differenceOf, differencesOf } from "../values/differenceOf.ts"
 import { partAt } from "../values/leaves.ts"
 import { idOf } from "../values/matchElements.ts"
 import { outlineAt, valueAt, without } from "../values/paths.ts"
+import { convertedFieldsOf, skipping } from "./converted.ts"
 import { rewritten } from "./rewritten.ts"
 
 type Path = ReadonlyArray<string>
@@ -44,6 +45,33 @@ export function* rewrittenInPart(
   const path = yield* changedPathOf(schema, before, given, output, touched)
   if (path !== undefined) throw inDoubt(path, problem, details)
   return output
+}
+
+/** Works like `rewrittenInPart`, but keeps the untouched top-level fields that the schema has converted. */
+export function* updated(
+  schema: Schema,
+  stored: unknown,
+  change: (visible: unknown) => unknown,
+  details: CollectionErrorDetails
+): Steps<unknown> {
+  const converted = mayTransform(schema) ? convertedFieldsOf(schema, stored) : []
+  if (converted.length === 0) return yield* rewrittenInPart(schema, stored, change, details)
+  let given: unknown
+  const watched = (visible: unknown) => {
+    const next = change(visible)
+    given = takenCopyOf(next)
+    return next
+  }
+  try {
+    return yield* rewrittenInPart(schema, stored, watched, details)
+  } catch (error) {
+    // The issue of a union has an empty path, which can stand for any field.
+    const refused = error instanceof CollectionError ? error.issues.map((issue) => pathOf(issue)[0]) : []
+    const isRefused = (name: string) => refused.includes(name) || refused.includes(undefined)
+    const skipped = converted.filter((name) => isRefused(name) && isEqual(partAt(given, name), partAt(stored, name)))
+    if (skipped.length === 0) throw error
+    return yield* rewrittenInPart(yield* skipping(schema, skipped), stored, () => given, details)
+  }
 }
 
 /** Returns the path of a field that the schema would change in this stored value, if there is one. */

@@ -1,6 +1,8 @@
 /**
- * A schema describes the stored value, so it must accept its own output and leave it unchanged. Each write checks that.
- * A row that is read and written back then keeps its value, and nothing needs to know whether a part is input or output.
+ * No part of a schema may accept its own output and change it. Each write checks that by a second run. A row that is read
+ * and written back then keeps its value, or is refused.
+ *
+ * A field that refuses its own output (conversions.ts) gets its input again, so that the second run tests the other fields.
  *
  * Only a reading of the clock may differ between two runs. A third run, on the input again, tells it from a conversion.
  */
@@ -8,18 +10,24 @@ import type { StandardSchemaV1 } from "@standard-schema/spec"
 import { pathOf, type Schema, tried } from "../libraries/Part.ts"
 import { deepCopyOf, takenCopyOf } from "../values/copies.ts"
 import { differenceOf, differencesOf } from "../values/differenceOf.ts"
-import { valueAt, without } from "../values/paths.ts"
+import { valueAt, withPartsOf } from "../values/paths.ts"
+import { conversionsAt } from "./conversions.ts"
 import { withoutSurplus } from "./declaredNames.ts"
 import { hasNearTime, isBetween, nowMs } from "./generated.ts"
 import { awaited, type Steps } from "./steps.ts"
 
-type Result<Output> = StandardSchemaV1.Result<Output>
-type Path = ReadonlyArray<PropertyKey>
+/** If the schema refuses its output, `asInput` is a copy of the output with the input of each converted field. */
+export type Result<Output> = StandardSchemaV1.Result<Output> & { readonly asInput?: unknown }
+type Path = ReadonlyArray<unknown>
 
-const advice = "A schema must describe the stored value. Convert the input before the call, or in onWrite"
+const advice = "Convert the input before the call, or in onWrite"
+const convertible =
+  "A field may convert text, or change its type, but not inside an object with a transform or a union without a tag"
 
 /** The most levels of defaults inside defaults. A recursive schema can have infinitely many. */
 const defaultsDepthMax = 8
+/** The most repetitions of the second run. A pipe or a union reports further issues only when the first ones are gone. */
+const repetitionsMax = 8
 
 /** Validates the value, and then the output. */
 export function* settled<Output>(
@@ -41,17 +49,30 @@ export function* settled<Output>(
   if (copy === undefined) return first
   let second = yield* awaited(tried(schema as Schema, copy))
   // Zod does not validate a default, and a strict object refuses a computed field. Let the schema supply those again.
-  const supplied = second?.issues?.flatMap(refusedPathsOf).map((path) => suppliedPathOf(given, path)) ?? []
-  if (supplied.length > 0) second = yield* awaited(tried(schema as Schema, without(first.value, supplied)))
+  const supplied: Array<Path> = []
+  const converted: Array<Path> = []
+  const asInput = () => withPartsOf(first.value, given, [...supplied, ...converted])
+  for (let round = 0; round < repetitionsMax && second?.issues !== undefined; round++) {
+    const known = supplied.length + converted.length
+    for (const path of second.issues.flatMap(refusedPathsOf)) {
+      const conversions = conversionsAt(schema as Schema, given, first.value, path)
+      for (const one of conversions) converted.push(one)
+      const absent = conversions.length > 0 ? [] : suppliedPathOf(given, path)
+      if (absent.length > 0) supplied.push(absent)
+    }
+    if (supplied.length + converted.length === known) break
+    second = yield* awaited(tried(schema as Schema, asInput()))
+  }
+  const accepted = converted.length === 0 ? first : { value: first.value, asInput: asInput() }
   const again = second?.issues === undefined ? second?.value : undefined
   const paths = differencesOf(first.value, again)
-  if (paths.length === 0) return first
+  if (paths.length === 0 && second !== undefined && second.issues === undefined) return accepted
   const third = given === undefined ? first : yield* validate(deepCopyOf(given))
   // The input itself has become invalid, as when a deadline has just passed.
   if (third.issues !== undefined) return third
   if (second === undefined || second.issues !== undefined) {
     const { message = "it throws", path } = second?.issues[0] ?? {}
-    return { issues: [{ path, message: `the schema refuses its own output (${message}). ${advice}` }] }
+    return { issues: [{ path, message: `the schema refuses its own output (${message}). ${convertible}. ${advice}` }] }
   }
   // Zod 4 leaves out the defaults inside a default. The second run has added them, so its output is checked and stored.
   const isInnerDefault = (one: Path) =>
@@ -62,8 +83,11 @@ export function* settled<Output>(
     const [a, b, c] = [first.value, again, third.value].map((output) => valueAt(output, one))
     return !isInnerDefault(one) && !(isBetween(a, b, c) && (nowMs() !== startMs || hasNearTime(b)))
   })
-  if (path !== undefined) return { issues: [{ path, message: `the schema changes its own output. ${advice}` }] }
-  return paths.some(isInnerDefault) ? yield* settled(schema, again, depth + 1) : first
+  if (path !== undefined)
+    return {
+      issues: [{ path, message: `the schema changes its own output, so it could convert a value twice. ${advice}` }]
+    }
+  return paths.some(isInnerDefault) ? yield* settled(schema, withPartsOf(again, given, converted), depth + 1) : accepted
 }
 
 /** Zod reports all unrecognized fields of an object in one issue, at the path of the object. */

@@ -6,10 +6,12 @@ import { Copier, type Limits, tooLarge, Unstorable, valueLimits } from "../../fo
 import { expandsBeyond } from "../../format/expansion.ts"
 import { shownPath, textOf } from "../../format/shown.ts"
 import { encodeExactly } from "../../format/values.ts"
-import { pathOf } from "../libraries/Part.ts"
+import { pathOf, type Schema } from "../libraries/Part.ts"
 import { isUnchecked, mayTransform } from "../structure/parts.ts"
+import { orElse } from "../values/compare.ts"
+import { remedyFor } from "./conversions.ts"
 import { declaredNamesOf } from "./declaredNames.ts"
-import { settled } from "./settled.ts"
+import { type Result, settled } from "./settled.ts"
 import { run } from "./steps.ts"
 
 /** The most issues that an error message lists. The error's `issues` has all of them. */
@@ -18,30 +20,30 @@ const issuesShownMax = 10
 export type Wait = <A>(checking: Promise<A>) => Promise<A>
 
 /**
- * Validates a value, and returns the result of calling `use` with the schema's output. Unless the schema is
- * asynchronous, this happens synchronously, because the program may change the value afterwards. `wait` can apply a
- * timeout to an asynchronous schema; see `inTime`.
+ * Validates a value, and returns the result of calling `use` with the schema's output and the `asInput` of settled.ts.
+ * Unless the schema is asynchronous, this happens synchronously, because the program may change the value afterwards.
+ * `wait` can apply a timeout to an asynchronous schema; see `inTime`.
  */
 export const validatedNow = <Output, A>(
   schema: StandardSchemaV1<unknown, Output>,
   value: unknown,
   details: CollectionErrorDetails,
-  use: (output: Output) => A,
+  use: (output: Output, asInput: unknown) => A,
   wait?: Wait
 ): A | Promise<A> => {
   if (!isUnchecked(schema)) refusePromise(value, "the value is a promise; await it first", details)
   if (!isUnchecked(schema) && refusing(details, () => expandsBeyond(value, declaredNamesOf(schema)))) {
     throw new CollectionError("invalid-value", tooLarge(valueLimits), details)
   }
-  let checking: StandardSchemaV1.Result<Output> | Promise<StandardSchemaV1.Result<Output>>
+  let checking: Result<Output> | Promise<Result<Output>>
   try {
     checking = mayTransform(schema) ? run(settled(schema, value)) : schema["~standard"].validate(value)
   } catch (error) {
     return onThrown(error, value, details)
   }
-  if (!("then" in checking)) return use(outputOf(checking, details))
+  if (!("then" in checking)) return use(outputOf(schema, value, checking, details), checking.asInput)
   return Promise.resolve(wait === undefined ? checking : wait(checking)).then(
-    (result) => use(outputOf(result, details)),
+    (result) => use(outputOf(schema, value, result, details), result.asInput),
     (error: unknown) => onThrown(error, value, details)
   )
 }
@@ -65,7 +67,12 @@ const onThrown = (error: unknown, value: unknown, details: CollectionErrorDetail
   throw new CollectionError("invalid-value", "it is nested too deeply for its schema", details)
 }
 
-const outputOf = <Output>(result: StandardSchemaV1.Result<Output>, details: CollectionErrorDetails): Output => {
+const outputOf = <Output>(
+  schema: Schema,
+  value: unknown,
+  result: Result<Output>,
+  details: CollectionErrorDetails
+): Output => {
   if (result.issues === undefined) return result.value
   const { issues } = result
   const where = issues.slice(0, issuesShownMax).map((issue) => {
@@ -73,7 +80,10 @@ const outputOf = <Output>(result: StandardSchemaV1.Result<Output>, details: Coll
     return names === "" ? issue.message : `${names}: ${issue.message}`
   })
   if (issues.length > issuesShownMax) where.push(`${issues.length - issuesShownMax} more`)
-  throw new CollectionError("invalid-value", where.join("; "), { ...details, issues })
+  // The value is unchecked, so it can have a cycle or a getter that throws.
+  const remedies = issues.slice(0, issuesShownMax).map((one) => orElse(() => remedyFor(schema, value, one), undefined))
+  const problem = [where.join("; "), remedies.find(Boolean)].filter(Boolean).join(". ")
+  throw new CollectionError("invalid-value", problem, { ...details, issues })
 }
 
 /**

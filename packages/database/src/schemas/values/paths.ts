@@ -21,6 +21,19 @@ export const without = (value: unknown, paths: ReadonlyArray<Path>): unknown => 
   return copy
 }
 
+/** Returns a deep copy of the value that has the parts of `other` at these paths, and lacks those that `other` lacks. */
+export const withPartsOf = (value: unknown, other: unknown, paths: ReadonlyArray<Path>): unknown => {
+  if (paths.some((path) => path.length === 0)) return deepCopyOf(other)
+  const copy = deepCopyOf(value)
+  for (const path of paths) {
+    const [holder, step, part] = [valueAt(copy, path.slice(0, -1)), path.at(-1), deepCopyOf(valueAt(other, path))]
+    if (holder instanceof Map) holder.set(step, part)
+    else if (part === undefined && isFields(holder)) Reflect.deleteProperty(holder, String(step))
+    else if (isFields(holder) || Array.isArray(holder)) Reflect.set(holder, String(step), part)
+  }
+  return copy
+}
+
 /** Returns what the schema takes as input at this path of the value, or undefined if it declares no such field. */
 export const outlineAt = (schema: Schema, value: unknown, path: Path): Outline | undefined =>
   path.reduce<Outline | undefined>((outline, step, at) => {

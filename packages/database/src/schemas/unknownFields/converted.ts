@@ -1,0 +1,30 @@
+/**
+ * A stored field that the schema has converted is no valid input (../validation/conversions.ts). So a run of the schema on
+ * a stored row skips the top-level fields that hold such values.
+ */
+import { onDemand } from "../../calls/onDemand.ts"
+import type { Schema } from "../libraries/Part.ts"
+import { isFields } from "../structure/Fields.ts"
+import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
+import { hasTransform } from "../structure/Outline.ts"
+import { mayBeConverted } from "../validation/conversions.ts"
+import { awaited, type Steps } from "../validation/steps.ts"
+import { childrenOf } from "../values/leaves.ts"
+
+/** Few rows have a field that a write must skip. */
+export const passingFieldsModule = onDemand(() => import("../libraries/passingFields.ts"))
+
+/** Returns a variant of the schema that accepts the named fields as they are. */
+export function* skipping(schema: Schema, names: ReadonlyArray<string>): Steps<Schema> {
+  const { passingFields } = passingFieldsModule.loaded ?? (yield* awaited(passingFieldsModule.load()))
+  return yield* awaited(passingFields(schema, names))
+}
+
+/** Returns the fields of a row that may hold a converted value. A row with its own transform has none. */
+export const convertedFieldsOf = (schema: Schema, row: unknown): ReadonlyArray<string> => {
+  const outline = inputOutlineOf(schema)
+  if (outline === undefined || hasTransform(outline) || !isFields(row)) return []
+  return childrenOf(outline, row).flatMap(([name, part, inner]) =>
+    inner !== undefined && part !== undefined && mayBeConverted(inner, part) ? [String(name)] : []
+  )
+}
