@@ -49,10 +49,15 @@ const errorCharactersMax = 2_000
 /** Kept between runs and clones, as Go and Maven keep their caches, so that only changes are built. */
 const builtFolder = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "reefkv-conformance")
 
-/** With `--short` the ledger runs all its clients, and the other tests only these. client-py wraps client-rust. */
-const shortBuilds: ReadonlyArray<BuildName> = ["client-go", "client-java", "client-py"]
-const ledgerBuilds: ReadonlyArray<BuildName> = ledgerPrograms.map(({ build }) => build)
+/**
+ * The clients of `--short`. Each version of client-go compiles its own gRPC, so only the guide's version is among them.
+ * client-py wraps client-rust, which therefore runs only in the ledger and in the guide's example.
+ */
+const shortBuilds: ReadonlyArray<BuildName> = ["client-go-v2.0.7", "client-java", "client-py"]
 const isShort = process.argv.includes("--short")
+const ledgerBuilds: ReadonlyArray<BuildName> = isShort
+  ? [...shortBuilds, "client-rust"]
+  : ledgerPrograms.map(({ build }) => build)
 const [suite, ...rest] = process.argv.slice(2).filter((argument) => !["--built", "--short"].includes(argument))
 const [path, name] = rest
 

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { connect } from "@reefkv/client"
 import { awaitCondition, fetchJson, startCluster, type TestCluster } from "@reefkv/node/testing"
+import { sampleOf } from "../../../scripts/sample.ts"
 
 const testTimeoutMs = 120_000
 const operatorsIntervals = {
@@ -25,11 +26,13 @@ const rolesOf = async (cluster: TestCluster): Promise<string> => {
 /** A client tries for as long as this before it gives a write up. */
 const servesAgainMs = 20_000
 
-for (const [victim, roles, moment] of [
+const kills = [
   ["second", "it has a replica", /^\w+ \w+/],
   ["second", "two stores vote", /^Voter Voter/],
   ["first", "two stores vote", /^Voter Voter/]
-] as const) {
+] as const
+
+for (const [victim, roles, moment] of sampleOf(kills, ([victim]) => victim === "first")) {
   test(
     `the ${victim} store is killed as soon as ${roles}: the others serve the region`,
     async () => {

@@ -15,6 +15,7 @@ import {
   storeEvents,
   type TestCluster
 } from "@reefkv/node/testing"
+import { ciOrHunt, huntTest } from "../../../scripts/sample.ts"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000
@@ -50,7 +51,7 @@ describe("kill -9 during a load", () => {
     testTimeoutMs
   )
 
-  test(
+  huntTest(
     "of a follower's store: no election follows",
     async () => {
       await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
@@ -76,7 +77,7 @@ describe("kill -9 during a load", () => {
     testTimeoutMs
   )
 
-  for (const engine of ["sqlite", "rocksdb"] as const) {
+  for (const engine of ciOrHunt(["sqlite"], ["sqlite", "rocksdb"])) {
     test(
       `of every process at once, on ${engine}: all acknowledged keys exist after the restart`,
       async () => {
@@ -149,7 +150,7 @@ describe("a store that was away while the leader truncated its log", () => {
   }
   /** More entries than those messages can contain: one for each writer at most. */
   const entriesUnderWay = 100
-  for (const away of ["stopped", "frozen"] as const) {
+  for (const away of ciOrHunt(["stopped"], ["stopped", "frozen"])) {
     test(
       `${away}: it catches up by a snapshot and serves the writes it missed`,
       async () => {

@@ -1,16 +1,16 @@
 /** A short run of `bun run chaos:power`. */
 import { expect } from "bun:test"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { play } from "../src/power/play.ts"
 import { tracedTest } from "./tracedTest.ts"
 
 const options = { seed: "test", states: 3 }
 
 for (const scenario of [
-  "control/sqlite-full",
-  "sqlite/first-open",
-  "rocksdb/first-open",
   "sqlite/reused-journals",
-  "rocksdb/tiny-limits"
+  "rocksdb/tiny-limits",
+  "sqlite/first-open",
+  ...ciOrHunt([], ["rocksdb/first-open", "control/sqlite-full"])
 ]) {
   tracedTest(`${scenario} loses nothing in a power loss`, async () => {
     const { errors, states } = await play(scenario, options)
@@ -23,7 +23,7 @@ tracedTest("a salvage that reports nothing has every acknowledged write", async 
   expect(await play("salvage/sample", { ...options, states: 20 })).toEqual({ errors: [], failedStates: 0, states: 2 })
 })
 
-for (const scenario of ["control/sqlite-off", "control/no-syncs"]) {
+for (const scenario of ciOrHunt(["control/no-syncs"], ["control/sqlite-off", "control/no-syncs"])) {
   tracedTest(`${scenario} loses acknowledged writes, and the check finds that`, async () => {
     const { errors, failedStates } = await play(scenario, options)
     expect(errors).toEqual([])

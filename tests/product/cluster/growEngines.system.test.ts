@@ -10,6 +10,7 @@ import { Effect } from "effect"
 import { convertDirectory } from "../../../packages/embedded/src/convert/convert.ts"
 import { adoptEmbedded } from "../../../packages/node/src/node/adoptEmbedded.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { rawPairs } from "../releases/sample.ts"
 
@@ -88,7 +89,7 @@ describe.each([
   )
 })
 
-test(
+huntTest(
   "a database on RocksDB grows into three instances, which can then stop one at a time",
   async () => {
     const engine = "rocksdb"

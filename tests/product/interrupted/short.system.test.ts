@@ -1,5 +1,6 @@
 /** A few seeds of interruptCalls.ts. long.hunt.test.ts has more. */
 import { test } from "bun:test"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { interruptDatabase, interruptTransactions } from "./interruptCalls.ts"
 
 test(
@@ -8,7 +9,7 @@ test(
   120_000
 )
 
-test.each([1, 2, 28])(
+test.each(ciOrHunt([28], [1, 2, 28]))(
   "every call settles without an unhandled rejection, wherever the database closes: seed %d",
   (seed) => interruptDatabase(seed),
   120_000

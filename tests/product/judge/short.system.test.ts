@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { changedBy } from "../../sim/src/mutants/plant.ts"
 import { judge } from "./judge.ts"
@@ -7,11 +8,16 @@ import { judgePlans } from "./judgePlans.ts"
 import { judgeReferences } from "./judgeReferences.ts"
 import { plantedBugs } from "./plantedBugs.ts"
 
-test.each([
-  [1, 12],
-  [2, 12],
-  [1, 140]
-])(
+test.each(
+  ciOrHunt(
+    [[1, 140]],
+    [
+      [1, 12],
+      [2, 12],
+      [1, 140]
+    ]
+  )
+)(
   "seed %d gets SQLite's answers with %d rows",
   async (seed, rows) => {
     expect(await judge(seed, rows)).toBeUndefined()
@@ -19,10 +25,15 @@ test.each([
   120_000
 )
 
-test.each([
-  [1, 12],
-  [1, 300]
-])(
+test.each(
+  ciOrHunt(
+    [[1, 12]],
+    [
+      [1, 12],
+      [1, 300]
+    ]
+  )
+)(
   "find gets SQLite's answers with the indexes of seed %d and %d rows",
   async (seed, rows) => {
     expect(await judgeFind(seed, rows, 6)).toBeUndefined()

@@ -19,7 +19,7 @@ export const lives = [
 ]
 
 /** The number of the newest lives that CI plays. The hunt plays the others. */
-export const livesInCi = 3
+export const livesInCi = 1
 
 export const testLives = (some: typeof lives): void =>
   test.concurrent.each(some)("the life of seed $seed from $origin agrees with the model", (life) => live(life), 600_000)

@@ -8,6 +8,7 @@ import { loadBinding } from "@reefkv/engine-rocksdb"
 import type { DiskCall, SimStore } from "@reefkv/sim"
 import { epochOf } from "@reefkv/wire"
 import { Effect } from "effect"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { replayDisks } from "../../src/disk/replay.ts"
 import type { Run } from "../../src/Run.ts"
 import { runSeed } from "../../src/runSeed.ts"
@@ -15,7 +16,7 @@ import type { Workload } from "../../src/Workload.ts"
 import { mix } from "../../src/workloads/mix.ts"
 import { drawRotOptions, replaceStore, rot } from "../../src/workloads/rot.ts"
 
-for (const seed of [7, 11]) {
+for (const seed of ciOrHunt([7], [7, 11])) {
   test(`corrupt data is found, never returned, and its replicas are replaced (seed ${seed})`, () => {
     const lines: Array<string> = []
     const { failure, counts } = runSeed(rot, seed, { echo: (line) => lines.push(line) })

@@ -1,5 +1,6 @@
 /** Each planted bug of inLeases.ts makes its scenario fail, and for the expected reason. */
 import { expect, test } from "bun:test"
+import { sampleOf } from "../../../../scripts/sample.ts"
 import { inLeases } from "../../src/mutants/inLeases.ts"
 import { run } from "./runSim.ts"
 
@@ -20,7 +21,7 @@ const finders: ReadonlyArray<readonly [mutant: string, scenario: string, says: s
   ["follower-wakes-alone", "requests-to-sleeping-followers", "a follower answered"]
 ]
 
-test.each(finders)(
+test.each(sampleOf(finders, (_, at) => at === 0))(
   "%s is found by scenario/lease/%s",
   (mutant, scenario, says) => {
     const { exitCode, out } = run("--seed", "1", "--workload", `scenario/lease/${scenario}`, "--mutant", mutant)

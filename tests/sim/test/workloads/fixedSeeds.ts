@@ -1,4 +1,4 @@
-/** The seeds with which seeds.system.test.ts runs the workloads without a plot. The hunt runs new ones. */
+/** The seeds with which seeds.system.test.ts runs the workloads without a plot. CI runs the first of each. */
 export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   mix: [12, 13],
   small: [1],

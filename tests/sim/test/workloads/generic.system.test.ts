@@ -1,5 +1,6 @@
-/** The 34 generic runs, and tests that their checks find violations. */
+/** The generic runs, and tests that their checks find violations. */
 import { expect, setDefaultTimeout, test } from "bun:test"
+import { sampleOf } from "../../../../scripts/sample.ts"
 import type { Run } from "../../src/Run.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import type { Workload } from "../../src/Workload.ts"
@@ -19,8 +20,12 @@ test("there are 34 different generic runs", () => {
   expect(new Set(genericRuns.map(({ clients, faults }) => `${clients} ${[...faults].sort().join("")}`)).size).toBe(27)
 })
 
+/** CI runs the scripted plots, the simplest run with each kind of fault, and below that with all kinds at once. */
+const simplest = ["", ..."UPRSCX"].map((fault) => genericRuns.find(({ faults }) => faults.includes(fault)))
+const onlyInHunt = genericRuns.filter((run) => !simplest.includes(run)).map(({ name }) => named(name))
+
 // Each run itself asserts that its faults have happened.
-for (const workload of genericWorkloads) {
+for (const workload of sampleOf(genericWorkloads, (one) => !onlyInHunt.includes(one))) {
   test(workload.name, () => {
     const { failure, counts, virtualMs } = runSeed(workload, seed)
     expect(failure).toBeUndefined()
@@ -32,6 +37,7 @@ for (const workload of genericWorkloads) {
 
 test("a seed with all kinds of faults gives the same run again", () => {
   const first = runSeed(everything, seed)
+  expect(first.failure).toBeUndefined()
   expect(runSeed(everything, seed)).toEqual(first)
   expect(runSeed(everything, seed + 1).hash).not.toBe(first.hash)
 })

@@ -21,7 +21,8 @@ const claims: ReadonlyArray<Claim> = [
     .filter(([, seeds]) => seeds.length > 0)
     .map(([name]): Claim => [name, "seeds.system.test.ts", "of Object.entries(fixedSeeds))"]),
   ...scenarios.map(({ name }) => ofScenarios(name)),
-  ...genericWorkloads.map(({ name }): Claim => [name, "generic.system.test.ts", "of genericWorkloads)"]),
+  // The generic runs are one workload with several lists of faults. CI runs each fault.
+  ...genericWorkloads.map(({ name }): Claim => [name, "generic.system.test.ts", "of sampleOf(genericWorkloads,"]),
   ...disturbedWorkloads.map(({ name }): Claim => [name, "disturbed.system.test.ts", "of disturbedWorkloads)"]),
   ...applications.map(({ name }): Claim => [name, "../applications/applications.system.test.ts", `["${name}", [`]),
   ...["bank", "append", "dual"].map((name) => ofTransactions(name, "of [bank, append, dual])")),

@@ -1,8 +1,10 @@
 /** A fixed seed of the main workloads with late requests. The hunt runs the others, and new seeds. */
 import { expect, test } from "bun:test"
+import { ciOrHunt, isHunt } from "../../../../scripts/sample.ts"
 import { runners } from "../../src/runners.ts"
 
-const names = ["append", "serializable", "bank", "raw", "dual", "watch", "counters", "queues"]
+const inCi = ["append", "serializable", "raw", "queues"]
+const names = ciOrHunt(inCi, [...inCi, "bank", "dual", "watch", "counters"])
 
 test.each(names)(
   "late/%s seed 3",
@@ -20,6 +22,7 @@ test("late/reservations has late requests while reservations hold writers up", a
     const { counts, failure } = await runners.find((one) => one.name === "late/reservations").run(seed)
     expect(failure).toBeUndefined()
     if (counts["lateRequests"] > 0) met += counts["reservationsMet"] ?? 0
+    if (!isHunt && met > 0) break
   }
   expect(met).toBeGreaterThan(0)
 }, 120_000)

@@ -1,9 +1,10 @@
 /** The checkers of leases only observe. fixedSeeds.ts has the seeds of the workloads themselves. */
 import { expect, test } from "bun:test"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
 
-test.each(["leases/regions", "leases/schedulers"])(
+test.each(ciOrHunt(["leases/regions"], ["leases/regions", "leases/schedulers"]))(
   "a run of %s is the same without the checkers",
   (name) => {
     const checked = runSeed(workloadNamed(name), 3)

@@ -1,11 +1,12 @@
 /** Fixed seeds of the workloads without a plot. Scenarios and generic runs have their own tests. */
 import { expect, test } from "bun:test"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { workloadNamed } from "../../src/workloads/index.ts"
 import { fixedSeeds } from "./fixedSeeds.ts"
 
 for (const [name, seeds] of Object.entries(fixedSeeds)) {
-  for (const seed of seeds) {
+  for (const seed of ciOrHunt(seeds.slice(0, 1), seeds)) {
     test(`${name} seed ${seed}`, () => {
       const { failure, counts } = runSeed(workloadNamed(name)!, seed)
       expect(failure).toBeUndefined()
@@ -36,7 +37,7 @@ test("a recovery after the loss of the scheduler waits for late stores, and turn
   expect([...unreached]).toEqual([])
 }, 120_000)
 
-test.each([1, 2])(
+test.each(ciOrHunt([1], [1, 2]))(
   "standbys show whole transactions and catch up with seed %d",
   (seed) => {
     const { failure, counts } = runSeed(workloadNamed("standbys")!, seed)
@@ -46,7 +47,7 @@ test.each([1, 2])(
   120_000
 )
 
-test.each([1, 2])("embedded watches miss no delayed write with seed %d", (seed) => {
+test.each(ciOrHunt([1], [1, 2]))("embedded watches miss no delayed write with seed %d", (seed) => {
   const { failure, counts } = runSeed(workloadNamed("embedded-watch")!, seed)
   expect(failure).toBeUndefined()
   expect(counts["embeddedWatchStarts"]).toBeGreaterThan(10)

@@ -1,6 +1,7 @@
 /** Fixed seeds of the workloads with transactions, which are not in the history of operations and not counted there. */
 
 import { expect, test } from "bun:test"
+import { ciOrHunt, isHunt } from "../../../../scripts/sample.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { append } from "../../src/workloads/append.ts"
 import { bank } from "../../src/workloads/bank.ts"
@@ -17,7 +18,7 @@ for (const workload of [bank, append, dual]) {
   })
 }
 
-for (const seed of [3, 5, 9]) {
+for (const seed of ciOrHunt([3], [3, 5, 9])) {
   test(`reshape seed ${seed} has its merges and splits`, () => {
     const { counts, failure } = runSeed(reshape, seed)
     expect(failure).toBeUndefined()
@@ -54,6 +55,7 @@ test("reservations hold writers up while leaders and regions change, and the rea
     const { counts, failure } = runSeed(reservations, seed)
     expect(failure).toBeUndefined()
     for (const name of Object.keys(total)) total[name] += counts[name] ?? 0
+    if (!isHunt && Object.values(total).every((count) => count >= 3)) break
   }
   expect(Object.entries(total).filter(([, count]) => count < 3)).toEqual([])
 }, 120_000)
