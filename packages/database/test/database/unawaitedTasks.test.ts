@@ -73,6 +73,43 @@ test.each([
   expect([...outcomes]).toEqual(["refused, undefined", ...late])
 })
 
+test.each([
+  ["one read", (tx) => tx.in(items).list().values()],
+  ["a loop", (tx) => Array.fromAsync(tx.in(items).list())],
+  ["several reads in turn", (tx) => [1, 2, 3].reduce((last, i) => last.then(() => tx.total(i)), tx.total(0))]
+])("an unused task with %s fails a transaction only if that writes", async (_, read) => {
+  const run = (microtasks: number, writes: boolean) =>
+    db.transaction(async (tx) => {
+      if (writes) await tx.in(items).put([-1, 0], 1)
+      void Promise.allSettled([read(tx)])
+      for (let i = 0; i < microtasks; i++) await undefined
+    })
+  for (let microtasks = 0; microtasks < 40; microtasks++)
+    expect([microtasks, await outcomeOf(run(microtasks, false))]).toEqual([microtasks, "committed"])
+  expect(await outcomeOf(run(0, true))).toBe("refused")
+  expect(await db.in(items).get(-1, 0)).toBe(0)
+})
+
+test("an unused task that reads and then writes writes all or nothing", async () => {
+  for (let microtasks = 0; microtasks < 60; microtasks++) {
+    let task: Promise<unknown> | undefined
+    const running = db.transaction(async (tx) => {
+      task = (async () => {
+        await tx.in(items).get(-1, 0)
+        for (let i = 0; i < 5; i++) await undefined
+        for (let i = 0; i < writesOfTask; i++) await tx.in(items).put([microtasks, i], i)
+      })().catch(({ reason }) => reason)
+      for (let i = 0; i < microtasks; i++) await undefined
+    })
+    const [outcome, failure] = [await outcomeOf(running), await task]
+    const isWhole = outcome === "committed" && failure === undefined
+    expect([microtasks, await db.in(items).count({ prefix: [microtasks] })]).toEqual([
+      microtasks,
+      isWhole ? writesOfTask : 0
+    ])
+  }
+})
+
 test("the function of an update does not run within the call", async () => {
   const orderIn = async (table) => {
     const order = []
