@@ -1,9 +1,14 @@
-/** A function that returns an Effect or a generator has not done its work, so it must fail. Any other value is a result. */
-import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+/**
+ * A function that returns an Effect, a generator or a failed Exit has not done its work, so it must fail. Any other value
+ * is a result.
+ */
+import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test"
 import { runInNewContext } from "node:vm"
 import * as v4 from "effect"
 import * as v3 from "effect3"
-import { collection, type Database, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import * as v41 from "effect41"
+import { guardedListener } from "../../../packages/client/src/index.ts"
+import { collection, type Database, queue, UnrecoverableError, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 let world: VirtualStore
@@ -33,7 +38,6 @@ const effectsOf = ({ Effect }) => ({
 })
 const valuesOf = ({ Cause, Data, Deferred, Effect, Exit, Layer, ManagedRuntime, Option, Queue, Ref, Stream }) => ({
   success: Exit.succeed(1),
-  failure: Exit.fail("no"),
   void: Effect.void,
   fiber: Effect.runFork(Effect.void),
   some: Option.some(1),
@@ -86,6 +90,7 @@ const values = [
   ...named("another realm", { error: Object.assign(runInNewContext("new Error()"), { "~effect/Effect": {} }) }),
   ...named("JavaScript", {
     null: null,
+    likeAnExit: { _tag: "Failure", _op: "Failure", cause: { _tag: "Fail", error: "no" } },
     array: [v4.Effect.sync(() => 1)],
     iterator: new Map([[1, 2]]).values(),
     iterable: { *[Symbol.iterator]() {} },
@@ -158,4 +163,73 @@ test("a handler that returns a result or running work has succeeded", async () =
   jobs.consume(({ value }) => values[value as number]?.[1], { attempts: 1, concurrency: 50 })
   await world.clock.pause(10_000)
   expect(await jobs.counts()).toMatchObject({ waiting: 0, running: 0, dead: 0 })
+})
+
+const down = new UnrecoverableError("the mail server is down")
+const failuresOf = ({ Effect, Exit }) => ({
+  fail: Exit.fail(down),
+  die: Exit.die(down),
+  run: Effect.runPromiseExit(Effect.promise(() => Promise.reject(down))),
+  withDefect: Effect.runPromiseExit(Effect.ensuring(Effect.fail(down), Effect.die("of the cleanup")))
+})
+const failures = [
+  ...named("Effect 3", { ...failuresOf(v3), micro: v3.Micro.fail(down), microDefect: v3.Micro.exitDie(down) }),
+  ...named("Effect 4", { ...failuresOf(v4), effect: v4.Effect.fail(down) }),
+  ...named("Effect 4.1", failuresOf(v41))
+]
+
+describe("a failed Exit counts as a throw of its error", () => {
+  test("in a transaction, which writes nothing", async () => {
+    for (const [name, exit] of failures) {
+      const returning = () => exit
+      expect(await failure(db.transaction((tx) => tx.in(rows).put([1], "row").then(returning))), name).toBe(down)
+      expect(await failure(db.raw.transaction(returning)), name).toBe(down)
+    }
+    for (const { Effect } of [v3, v4]) {
+      const interrupted = db.transaction(() => Effect.runPromiseExit(Effect.interrupt))
+      expect(await failure(interrupted)).toMatchObject({ reason: "closed" })
+    }
+    expect(await db.in(rows).count()).toBe(0)
+  })
+
+  test("in a handler, whose message is kept", async () => {
+    const jobs = db.in(mails)
+    await db.transaction((tx) => Promise.all(failures.map((_, at) => tx.in(mails).send(at))))
+    jobs.consume(({ value }) => failures[value as number]?.[1], { concurrency: 50 })
+    await world.clock.pause(10_000)
+    const letter = { attempts: 1, error: `UnrecoverableError: ${down.message}` }
+    expect(await Array.fromAsync(jobs.dead())).toMatchObject(failures.map(() => letter))
+  })
+
+  test("in the onProgress of load", async () => {
+    expect(await failure(db.in(rows).load([[[1], "row"]], { onProgress: () => v4.Effect.fail(down) }))).toBe(down)
+  })
+
+  test("in a listener, which causes a warning", async () => {
+    using warn = spyOn(process, "emitWarning").mockImplementation(() => {})
+    guardedListener("onDamage", () => v3.Exit.fail(down))?.("a page is lost")
+    await world.clock.pause(1)
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(down.message)]])
+  })
+
+  test("but not in a lock, which decides nothing by the result", async () => {
+    const exit = v4.Exit.fail(down)
+    expect(await db.lock("report", { ttl: "1h" }, () => exit)).toBe(exit)
+  })
+})
+
+test("the other callbacks of a write cannot return an Effect in place of their result", async () => {
+  const table = db.in(rows)
+  await table.put([1], "row")
+  for (const effect of [v3, v4].flatMap(({ Effect }) => [
+    Effect.fail(down),
+    Effect.succeed(false),
+    Effect.sync(() => false)
+  ])) {
+    const hooked = db.in(collection("hooked", { key: [Number], value: unchecked(), onWrite: () => effect }))
+    expect(await failure(table.update([1], () => effect))).toMatchObject({ reason: "invalid-value" })
+    expect(await failure(hooked.put([1], "row"))).toMatchObject({ reason: "invalid-value" })
+    expect(await failure(table.list({ where: () => effect }).delete())).toMatchObject({ reason: "invalid-argument" })
+  }
+  expect(await table.get([1])).toBe("row")
 })

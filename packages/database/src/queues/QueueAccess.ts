@@ -19,7 +19,7 @@ export interface QueueAccess<Input, Output>
     Schedules<Input, Output> {
   /**
    * Calls `handle` for each message until you call `stop`. If `handle` returns, the message is deleted. If it throws,
-   * or returns an Effect or a generator without running it, the message is retried later.
+   * or returns a failed Exit, or an Effect or a generator without running it, the message is retried later.
    *
    * Each message is processed at least once. It is processed again if this process dies before the message is deleted.
    * A single consumer without `concurrency` gets the messages in the order in which they are due, unless they have

@@ -5,7 +5,7 @@
  *     ▲             │
  *     └─ kill, or an uncaught error that a fault explains
  */
-import { checkNotLazy } from "@reefkv/client"
+import { checkSucceeded } from "@reefkv/client"
 import { type Database, KvError } from "@reefkv/database"
 import { Host, type Rng } from "@reefkv/sim"
 import { errorName, errorText, isError } from "./describeValue.ts"
@@ -69,7 +69,7 @@ export class AppProcess implements Owner {
       const log = (text: string): void => incarnation.tell(String(text))
       try {
         const context = { name: this.name, start, seed: driver.world.seed, signal, log }
-        checkNotLazy(`simulate: the function of ${this.name}`, await this.main(narrated(incarnation, db), context))
+        checkSucceeded(`simulate: the function of ${this.name}`, await this.main(narrated(incarnation, db), context))
         if (this.role !== "alone" && !this.stays) incarnation.tell("returns")
       } catch (error) {
         if (!isAbortBy(signal, error)) return this.onError(error)

@@ -3,7 +3,7 @@
  * is added to the story when it ends, with its result. Only the methods that run a function of the application get
  * special handling; all other methods are treated alike.
  */
-import { checkNotLazy } from "@reefkv/client"
+import { checkSucceeded } from "@reefkv/client"
 import {
   type Consumer,
   type Database,
@@ -244,7 +244,7 @@ const consume = (receiver: Receiver, method: Method, [handle, given]: ReadonlyAr
     const { host } = incarnation.owner
     const endMs = host.monotonicMs() + (timeoutMs ?? Infinity)
     await runBody(incarnation, open, body, async () => {
-      checkNotLazy(`${queue}: the handler`, await (handle as Method)(observed))
+      checkSucceeded(`${queue}: the handler`, await (handle as Method)(observed))
       if (signal?.aborted || host.monotonicMs() >= endMs) return
       const succeed = () => incarnation.surroundings.jobs.onSuccess(incarnation.name, queue)
       if (postponing === undefined) succeed()

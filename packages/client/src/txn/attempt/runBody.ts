@@ -3,7 +3,7 @@
  * identifies its transaction, so that a nested transaction can find the outer one (Nesting.ts).
  */
 import { Context, Effect, Exit, Fiber } from "effect"
-import { checkNotLazy } from "../../contract/checkNotLazy.ts"
+import { checkSucceeded } from "../../contract/callbackResults.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { OpenTransaction } from "./OpenTransaction.ts"
 import type { Transaction } from "./Transaction.ts"
@@ -63,7 +63,7 @@ export const runAsyncBody = <A>(
     const onThrown = (error: unknown): void => end(Exit.fail(new Thrown(error)))
     const onReturned = (value: A): void => {
       try {
-        checkNotLazy("transaction: the function", value)
+        checkSucceeded("transaction: the function", value)
         end(Exit.succeed(value))
       } catch (error) {
         onThrown(error)

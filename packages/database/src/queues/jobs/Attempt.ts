@@ -9,7 +9,7 @@
  * After `job.done` or `job.postpone` has committed, the message is no longer leased, so no outcome changes it.
  */
 
-import { checkNotLazy, checkOptions, checkSurplus } from "@reefkv/client"
+import { checkOptions, checkSucceeded, checkSurplus } from "@reefkv/client"
 import { timeoutText } from "@reefkv/wire"
 import type { Background } from "../../background/Background.ts"
 import { errorIn, type KvError } from "../../errors/errors.ts"
@@ -301,7 +301,7 @@ export class Attempt<Output> {
       const result = await handling(origin, () =>
         needsContext ? runAsJob(this.caller, () => handle(job)) : handle(job)
       )
-      checkNotLazy(`${queue.name}: the handler`, result)
+      checkSucceeded(`${queue.name}: the handler`, result)
       // Wait for `postpone`, so that the message is not deleted just because the handler has returned first.
       if (this.postponing !== undefined) await this.postponing
       // Fail the attempt if the lease was lost and the handler has read the signal, because only then can it have
