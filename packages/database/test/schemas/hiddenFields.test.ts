@@ -58,11 +58,60 @@ describe.each(
     expect(await raw(options).get(1)).toEqual(stored)
   })
 
-  test("the field follows the object of a read to a new key", async () => {
+  test("the field follows the object of a read to no other collection or queue", async () => {
+    await raw().put(1, stored)
+    const row = await db.in(define(schema)).get(1)
+    for (const [i, value] of [
+      schema,
+      user.loose(),
+      user.extend({ token: z.string().optional() }),
+      unchecked()
+    ].entries()) {
+      const tableOf = (own) => db.in(collection(`other${i}`, { key: [Number], value: own }))
+      await tableOf(value).put(1, row)
+      await tableOf(value).insert(2, row)
+      await tableOf(value).upsert(3, () => row)
+      await tableOf(value).update(1, () => row)
+      expect(await tableOf(unchecked()).list().values()).toStrictEqual([ada, ada, ada])
+      await db.in(queue("jobs", { value })).send(row)
+    }
+    const waiting = db.in(queue("jobs", { value: unchecked() })).waiting()
+    expect(await Array.fromAsync(waiting, ({ value }) => value)).toStrictEqual(Array(4).fill(ada))
+  })
+
+  test("the object of a read is refused at another key, unless the write is fresh", async () => {
+    const rows = [stored, { name: "Eve" }]
+    await raw().putMany(rows.map((row, key) => [key, row]))
+    const users = db.in(define(schema))
+    const [row] = await users.list().values()
+    for (const write of [
+      () => users.put(1, row),
+      () => users.insert(2, row),
+      () => users.putMany([[2, row]]),
+      () => users.insertMany([[2, row]]),
+      () => users.load([[1, row]], { overwrite: true }),
+      () => users.update(1, () => row),
+      () => users.upsert(2, () => row),
+      () => users.list().update(() => row),
+      async () => users.put(1, await users.patch(0, ada)),
+      () => raw().put(1, row)
+    ])
+      await expect(write()).rejects.toMatchObject({ reason: "invalid-value", field: "token" })
+    await users.put(0, row)
+    await users.update(0, () => row)
+    expect(await raw().list().values()).toEqual(rows)
+    await users.put(1, row, { fresh: true })
+    await users.put(2, { ...row })
+    expect(await raw().list().values()).toEqual([stored, ada, ada])
+  })
+
+  test("the object of a read does not bring back a field that was removed since", async () => {
     await raw().put(1, stored)
     const users = db.in(define(schema))
-    await users.put(2, await users.get(1))
-    expect(await raw().get(2)).toEqual(stored)
+    const row = await users.get(1)
+    await raw().put(1, ada)
+    await users.put(1, row)
+    expect(await raw().get(1)).toStrictEqual(ada)
   })
 
   test("an onWrite that rebuilds its value keeps the field", async () => {
@@ -154,36 +203,44 @@ test("a row that is nested in another value does not reveal its field there", as
   expect(await teams.get(1)).toEqual({ members: [{ name: "Bob" }, ada] })
 })
 
-test("the result of a patch takes no field from the row that it replaces at another key", async () => {
-  await raw().putMany([
-    [1, stored],
-    [2, { name: "Eve", plan: "paid" }]
-  ])
-  const users = db.in(define(user))
-  await users.put(2, await users.patch(1, { name: "Bob" }))
-  expect(await raw().get(2)).toEqual({ ...stored, name: "Bob" })
+test.each([
+  ["put", (users, rows) => Promise.all(rows.map(([key, row]) => users.put(key, row)))],
+  ["update", (users, rows) => Promise.all(rows.map(([key, row]) => users.update(key, () => row)))],
+  ["putMany", (users, rows) => users.putMany(rows)]
+])("a swap with %s is refused if either row has a hidden field", async (_, write) => {
+  const plain = { name: "Eve", address: {} }
+  const Users = define(user.extend({ address: z.object({}) }))
+  for (const other of [plain, { ...plain, plan: "paid" }]) {
+    const rows = [{ ...stored, address: {} }, other]
+    await raw().putMany(rows.map((row, key) => [key, row]))
+    const swapping = db.transaction(async (tx) => {
+      const [first, second] = await tx.in(Users).getMany([0, 1].map((key) => [key]))
+      await write(tx.in(Users), [
+        [0, second],
+        [1, first]
+      ])
+    })
+    await expect(swapping).rejects.toThrow("was read at another key")
+    expect(await raw().list().values()).toEqual(rows)
+  }
 })
 
-test.each([
-  ["put", (users, rows) => Promise.all(rows.map(([[key], row]) => users.put(key, row)))],
-  ["putMany", (users, rows) => users.putMany(rows)],
-  ["load", (users, rows) => users.load(rows, { overwrite: true })]
-])("two rows that %s swaps keep their own fields", async (_, write) => {
+test("a row with undeclared nested fields can replace another row, unless that has a hidden field", async () => {
   const rows = [
-    { ...stored, address: { fax: "1" } },
-    { name: "Eve", plan: "paid", address: {} },
-    { name: "Bob", address: { zip: "2" } }
+    { ...ada, address: { fax: "1" } },
+    { name: "Bob", address: { zip: "2" } },
+    { ...stored, address: {} }
   ]
+  await raw().putMany(rows.map((row, key) => [key, row]))
   const users = db.in(define(user.extend({ address: z.object({}) })))
-  for (const other of [1, 2]) {
-    await raw().putMany(rows.map((row, key) => [key, row]))
-    const [first, second] = [await users.get(0), (await users.list().values())[other]]
-    await write(users, [
-      [[0], second],
-      [[other], first]
-    ])
-    expect([await raw().get(0), await raw().get(other)]).toEqual([rows[other], rows[0]])
-  }
+  const [first, second] = await users.list().values()
+  await users.putMany([
+    [0, second],
+    [1, first]
+  ])
+  await expect(users.put(2, first)).rejects.toMatchObject({ field: "token" })
+  await expect(users.update(2, () => first)).rejects.toMatchObject({ field: "token" })
+  expect(await raw().list().values()).toEqual([rows[1], rows[0], rows[2]])
 })
 
 test("a row that is put back at its own key keeps a field that was added since the read", async () => {

@@ -46,103 +46,54 @@ const moved = (row) => ({
 const picked = ({ address, lines }) => ({ name: "Eve", address, lines })
 const define = (value, options = {}, name = "users") => collection(name, { key: [Number], value, ...options })
 
-/** The calls on a table whose row 1 is `ada`, the key to inspect afterwards, and the row that it must have. */
+/** The calls on a table whose row 1 is `ada`, and the value that the row must have afterwards. */
 const rowSequences = Object.entries({
-  patch: [(users) => users.patch(1, { name: "Eve" }), 1, renamed(ada)],
+  patch: [(users) => users.patch(1, { name: "Eve" }), renamed(ada)],
   "patch with a spread object": [
     async (users) => users.patch(1, { address: moved(await users.get(1)).address }),
-    1,
     { ...moved(ada), lines: ada.lines }
   ],
-  "update with spreads": [(users) => users.update(1, moved), 1, moved(ada)],
-  "update without a spread": [(users) => users.update(1, picked), 1, renamed(ada)],
-  "update in place": [(users) => users.update(1, (row) => Object.assign(row, { name: "Eve" })), 1, renamed(ada)],
-  upsert: [(users) => users.upsert(1, moved), 1, moved(ada)],
-  "update of a list": [(users) => users.list().update(moved), 1, moved(ada)],
-  "patch of a list": [(users) => users.list().patch({ name: "Eve" }), 1, renamed(ada)],
+  "update with spreads": [(users) => users.update(1, moved), moved(ada)],
+  "update without a spread": [(users) => users.update(1, picked), renamed(ada)],
+  "update in place": [(users) => users.update(1, (row) => Object.assign(row, { name: "Eve" })), renamed(ada)],
+  upsert: [(users) => users.upsert(1, moved), moved(ada)],
+  "update of a list": [(users) => users.list().update(moved), moved(ada)],
+  "patch of a list": [(users) => users.list().patch({ name: "Eve" }), renamed(ada)],
   "put of the object": [
     async (users) => users.put(1, Object.assign(await users.get(1), { name: "Eve" })),
-    1,
     renamed(ada)
   ],
-  "put of a spread": [async (users) => users.put(1, renamed(await users.get(1))), 1, renamed(ada)],
-  "put of nested spreads": [async (users) => users.put(1, moved(await users.get(1))), 1, moved(ada)],
-  "put after JSON": [
-    async (users) => users.put(1, moved(JSON.parse(JSON.stringify(await users.get(1))))),
-    1,
-    moved(ada)
-  ],
-  "put of a newer program's JSON": [(users) => users.put(1, moved(structuredClone(ada))), 1, moved(ada)],
-  "put of an update's result": [
-    async (users) => users.put(1, moved(await users.update(1, (row) => row))),
-    1,
-    moved(ada)
-  ],
+  "put of a spread": [async (users) => users.put(1, renamed(await users.get(1))), renamed(ada)],
+  "put of nested spreads": [async (users) => users.put(1, moved(await users.get(1))), moved(ada)],
+  "put after JSON": [async (users) => users.put(1, moved(JSON.parse(JSON.stringify(await users.get(1))))), moved(ada)],
+  "put of a newer program's JSON": [(users) => users.put(1, moved(structuredClone(ada))), moved(ada)],
+  "put of an update's result": [async (users) => users.put(1, moved(await users.update(1, (row) => row))), moved(ada)],
   "putMany of a list": [
     async (users) => users.putMany((await users.list().toArray()).map(([key, row]) => [key, moved(row)])),
-    1,
     moved(ada)
-  ],
-  "put under another key": [async (users) => users.put(2, await users.get(1)), 2, ada],
-  "put over another row": [
-    async (users) => {
-      await users.put(2, { name: "Bob", address: { city: "Rome" }, lines: [] })
-      await users.put(2, await users.get(1))
-    },
-    2,
-    ada
-  ],
-  "putMany under another key": [async (users) => users.putMany([[2, await users.get(1)]]), 2, ada],
-  "insertMany under another key": [async (users) => users.insertMany([[2, (await users.list().values())[0]]]), 2, ada],
-  "upsert under another key": [
-    async (users) => {
-      const row = await users.get(1)
-      await users.upsert(2, () => row)
-    },
-    2,
-    ada
-  ],
-  "delete, then insert": [
-    async (users) => {
-      const row = await users.get(1)
-      await users.delete(1)
-      await users.insert(1, row)
-    },
-    1,
-    ada
   ]
 })
 
 describe.each(libraries)("%s", (library, schemaOf) => {
-  test.each(rowSequences)("%s", async (_, [calls, key, expected]) => {
+  test.each(rowSequences)("%s", async (_, [calls, expected]) => {
     for (const [i, options] of [{}, { index: ["name"] }, { onWrite: (value) => value }].entries()) {
       const [users, raw] = [define(schemaOf(), options, `users${i}`), db.in(define(unchecked(), options, `users${i}`))]
       for (const write of [() => calls(db.in(users)), () => db.transaction((tx) => calls(tx.in(users)))]) {
-        await raw.delete(2)
         await raw.put(1, ada)
         await write()
-        expect(await raw.get(key)).toEqual(expected)
+        expect(await raw.get(1)).toEqual(expected)
       }
     }
   })
 
-  test("load, copyFrom, a definition that is built anew, and a collection that accepts the fields", async () => {
+  test("load, copyFrom, and a definition that is built anew", async () => {
     const [users, raw] = [db.in(define(schemaOf())), (name) => db.in(define(unchecked(), {}, name))]
     await raw().put(1, ada)
-    const row = await users.get(1)
-    await users.load(
-      [
-        [1, moved(row)],
-        [2, row]
-      ],
-      { overwrite: true }
-    )
+    await raw().put(2, ada)
+    await users.load([[1, moved(await users.get(1))]], { overwrite: true })
     await db.in(define(schemaOf())).put(2, renamed(await users.get(2)))
     await db.in(define(schemaOf(), {}, "copy")).copyFrom(users)
     expect(await raw("copy").list().values()).toEqual([moved(ada), renamed(ada)])
-    await raw("archive").put(1, row)
-    await raw("archive").upsert(2, () => row)
-    expect(await raw("archive").list().values()).toEqual([ada, ada])
   })
 
   // For a schema of another library, only a stored row shows which nested fields are undeclared.
@@ -201,21 +152,21 @@ describe.each(libraries)("%s", (library, schemaOf) => {
   })
 })
 
-test.each(["serial", "uuidv7"])("create stores the whole row under a new %s id", async (generate) => {
-  const [key, id] = generate === "serial" ? [[Number], 9] : [[String], "a"]
-  const tableOf = (value) => db.in(collection("users", { key, value, keyFields: ["id"], generate }))
-  const users = tableOf(ofZod(z.object).extend({ id: z.number().or(z.string()).optional() }))
-  await tableOf(unchecked()).put(id, { ...ada, id })
-  const row = await users.get(id)
-  delete row.id
-  await users.create(row)
-  await users.createMany([row])
-  expect(await tableOf(unchecked()).list().values()).toMatchObject([ada, ada, ada])
-})
-
-test("a newer definition of the collection stores the fields of a row that the older one has read", async () => {
-  const newer = db.in(define(ofZod(z.object).extend({ plan: z.string().default("free") })))
-  await newer.put(1, ada)
-  await newer.put(2, await db.in(define(ofZod(z.object))).get(1))
-  expect((await newer.get(2)).plan).toBe("paid")
-})
+test.each(["serial", "uuidv7"])(
+  "create refuses a row with a hidden field under a new %s id, and keeps the nested fields of a copy",
+  async (generate) => {
+    const [key, id] = generate === "serial" ? [[Number], 9] : [[String], "a"]
+    const tableOf = (value) => db.in(collection("users", { key, value, keyFields: ["id"], generate }))
+    const users = tableOf(ofZod(z.object).extend({ id: z.number().or(z.string()).optional() }))
+    await tableOf(unchecked()).put(id, { ...ada, id })
+    const row = await users.get(id)
+    delete row.id
+    await expect(users.create(row)).rejects.toMatchObject({ field: "plan" })
+    await expect(users.createMany([row])).rejects.toMatchObject({ field: "plan" })
+    await tableOf(unchecked()).delete(id)
+    await users.create({ ...row })
+    await users.createMany([{ ...row }])
+    const copy = { ...ada, plan: undefined, id: expect.anything() }
+    expect(await tableOf(unchecked()).list().values()).toEqual([copy, copy])
+  }
+)

@@ -4,7 +4,6 @@
  * then the write keeps a copy, because the program can change its value.
  */
 
-import { mapKey } from "@reefkv/wire"
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
 import { unpackKey } from "../../format/key.ts"
 import { join, type Row } from "../../format/layout.ts"
@@ -12,7 +11,7 @@ import { decodeValue } from "../../format/values.ts"
 import type { Schema } from "../../schemas/libraries/Part.ts"
 import { isFields } from "../../schemas/structure/Fields.ts"
 import { inputOutlineOf } from "../../schemas/structure/inputOutlineOf.ts"
-import { declaredPartOf } from "../../schemas/unknownFields/hidden.ts"
+import { declaredPartOf, returned } from "../../schemas/unknownFields/hidden.ts"
 import { mayHaveUnknowns } from "../../schemas/unknownFields/quickChecks.ts"
 import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
 import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"
@@ -24,6 +23,7 @@ import { takenCopyOf } from "../../schemas/values/copies.ts"
 import { objectsIn } from "../../schemas/values/leaves.ts"
 import type { PackedRow, PutValue } from "../rows/PackedRows.ts"
 import { valueWithTimes } from "../rows/readValue.ts"
+import { isMoved, refuseHidden } from "./movedRows.ts"
 import type { RowEncoder } from "./RowEncoder.ts"
 
 interface Unknowns {
@@ -88,10 +88,8 @@ export const encodedPut = (put: Put, output: unknown, asInput: unknown): PutValu
 
 const mergeIfUnknowns =
   (put: Put, retained: unknown, encoded: Uint8Array) =>
-  async (stored: unknown, key: Uint8Array): Promise<Uint8Array> =>
-    stored !== undefined && mayHaveUnknowns(put.definition.schema, stored)
-      ? mergeOf(put, retained)(stored, key)
-      : encoded
+  async (stored: unknown): Promise<Uint8Array> =>
+    stored !== undefined && mayHaveUnknowns(put.definition.schema, stored) ? mergeOf(put, retained)(stored) : encoded
 
 /** An unknown library shows unknown parts only by removing them. If it has not, it need not run again in the write. */
 const hasNestedUnknowns = (schema: Schema, input: unknown, output: unknown): boolean =>
@@ -113,12 +111,12 @@ function* toBeMerged(put: Put, retained: unknown, output: unknown): Steps<PutVal
 /** A separate function, because its closure lives until the commit, and must retain nothing else of the value. */
 const mergeOf =
   ({ definition, details, encode }: Put, retained: unknown) =>
-  async (stored: unknown, key: Uint8Array): Promise<Uint8Array> => {
-    // A row that was read at another key brings its own undeclared fields, so it takes none from the row that it replaces.
-    const { schema, storedKey } = baseOf(retained)?.source ?? {}
-    const isMoved = schema === definition.schema && storedKey !== undefined && storedKey !== mapKey(key)
+  async (stored: unknown): Promise<Uint8Array> => {
+    // A row that was read at another key is another row, so it need not keep the nested fields of the stored one.
+    const isOtherRow = isMoved(definition, retained, details)
+    if (isOtherRow) refuseHidden([await returned(definition, stored)], details)
     const input = takenCopyOf(retained) ?? retained
-    return encode(await run(writtenOver(definition, isMoved ? undefined : stored, input, details)))
+    return encode(await run(writtenOver(definition, isOtherRow ? undefined : stored, input, details)))
   }
 
 /** Returns the encoded value that a put stores over the row `previous`. */
@@ -137,7 +135,7 @@ export const encodedOver = async (
     // A put may replace a row whose migration fails.
     if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error
   }
-  if (merge !== undefined) return merge(stored, key)
+  if (merge !== undefined) return merge(stored)
   if (stored === undefined || !mayHaveUnknowns(definition.schema, stored)) return encoded
   const details = { collection: definition.name, key: unpackKey(packed, definition.keyTypes) }
   // The output becomes the input here, and a strict object would refuse its computed fields.

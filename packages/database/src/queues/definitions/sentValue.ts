@@ -7,7 +7,6 @@ import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import type { Schema } from "../../schemas/libraries/Part.ts"
 import { isUnchecked } from "../../schemas/structure/parts.ts"
-import { revealed } from "../../schemas/unknownFields/hidden.ts"
 import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
 import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"
 import { run } from "../../schemas/validation/steps.ts"
@@ -35,14 +34,13 @@ export const handling = <A>(origin: Origin | undefined, body: () => A): A => {
 /** Works like `validatedNow`, but always returns a promise. */
 export const sentValue = async <A>(
   schema: Schema,
-  given: unknown,
+  value: unknown,
   details: CollectionErrorDetails,
   use: (output: unknown) => A,
   wait: Wait
 ): Promise<A> => {
   const job = handled?.getStore()
   const stored = job?.schema === schema ? job.stored : undefined
-  const value = revealed(schema, given)
   const isNew = isUnchecked(schema) || (stored === undefined && !mayHoldStored(schema, withoutSurplus(schema, value)))
   if (isNew) return validatedNow(schema, value, details, use, wait)
   const output = run(writtenOver({ schema }, stored, value, details))

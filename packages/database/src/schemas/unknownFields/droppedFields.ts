@@ -31,7 +31,7 @@ export interface Write {
 
 type Path = ReadonlyArray<string>
 
-export const droppedError = (path: Path, isMoved: boolean, details: CollectionErrorDetails): CollectionError => {
+const droppedError = (path: Path, isMoved: boolean, details: CollectionErrorDetails): CollectionError => {
   const field = shownPath(path).replaceAll(`.${eachElement}`, eachElement)
   const problem = isMoved
     ? `the value was read elsewhere, and would lose its undeclared field ${field}. To keep the field, copy the row with copyFrom. To give it up, pass { fresh: true }`
@@ -120,9 +120,8 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
 }
 
 /**
- * Returns the stored element that each given element replaces. Unless their ids differ, a new element that replaces a
- * removed element cannot be distinguished from a changed element. So unmatched elements are paired too, preferably with
- * stored elements that have unknown fields.
+ * Returns the stored element that each given element replaces. An element is new if it has another `id`, or shares no
+ * value with a stored element that is still unmatched.
  */
 const replacedElements = (outline: Outline, value: unknown, stored: unknown): Array<unknown> => {
   const [given, earlier] = [partsOf(value), isContainer(stored) ? partsOf(stored) : []]
@@ -145,8 +144,7 @@ const replacedElements = (outline: Outline, value: unknown, stored: unknown): Ar
     clueOf((one) => [marksOf(one).toSorted().join()].filter((all) => all !== "")),
     clueOf((one) => [printOf(one, element)]),
     unlessAdded(marksOf),
-    unlessAdded(byLeaves.keysOf),
-    unlessAdded((one) => (!storedOnes.has(one) || marksOf(one).length > 0 ? ["any"] : []))
+    unlessAdded(byLeaves.keysOf)
   ])
   return [
     ...given.slice(0, tupleLength).map((_, i) => earlier[i]),

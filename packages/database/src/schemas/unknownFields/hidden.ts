@@ -1,7 +1,8 @@
 /**
  * A row's top-level fields that the schema does not declare are hidden: a read leaves them out, and a write copies them
- * from the stored row. Nested fields and the fields of messages are not hidden, because a spread could not keep them
- * then, and nothing else shows which stored object a changed copy comes from.
+ * from the stored row at its key, never from the object that a read has returned. Nested fields and the fields of
+ * messages are not hidden, because a spread could not keep them then, and nothing else shows which stored object a
+ * changed copy comes from.
  */
 
 import { andThen, memoized, outputFor, type Schema } from "../libraries/Part.ts"
@@ -16,7 +17,7 @@ import {
   type Outline,
   variantsOf
 } from "../structure/Outline.ts"
-import { attachBases, type Base, baseOf, type Source, withBase } from "../values/bases.ts"
+import { attachBases, type Base, type Source, withBase } from "../values/bases.ts"
 import { deepCopyOf } from "../values/copies.ts"
 import { childrenOf, hasParts, isContainer, partAt, withElements } from "../values/leaves.ts"
 import { mayHaveUnknowns } from "./quickChecks.ts"
@@ -102,20 +103,7 @@ const visibleOf = (value: Fields, { outline, source, stored }: Base, hidden: Nam
   return withBase(visible, { stored, outline, source, hidden })
 }
 
-/**
- * If the value is an object that another schema has read, returns a copy with those of its hidden fields that this
- * schema accepts. A wider or unchecked collection thereby stores the whole row.
- */
-export const revealed = (schema: Schema, value: unknown): unknown => {
-  const base = baseOf(value)
-  if (base?.hidden === undefined || base.source.schema === schema || !isFields(value)) return value
-  const outline = inputOutlineOf(schema) ?? anything
-  const isAccepted = (name: string) => isLooseFor(outline, value) || fieldIn(variantsOf(outline, value), name)
-  const added = base.hidden.filter((name) => !Object.hasOwn(value, name) && isAccepted(name))
-  return withBase({ ...value, ...fieldsOf(base.stored, added) }, base)
-}
-
-export const fieldsOf = (stored: unknown, names: Names): Fields =>
+const fieldsOf = (stored: unknown, names: Names): Fields =>
   Object.fromEntries(names.map((name) => [name, deepCopyOf(partAt(stored, name))]))
 
 /** A program removes an undeclared field by setting it to undefined. */

@@ -16,8 +16,8 @@ import { isEqual, orElse } from "../values/compare.ts"
 import { deepCopyOf, takenCopyOf } from "../values/copies.ts"
 import { nameOfLeaf } from "../values/leaves.ts"
 import { convertedFieldsOf, skipping } from "./converted.ts"
-import { droppedError, refuseDropped } from "./droppedFields.ts"
-import { declaredPartOf, lackedBy, outputOfStored, returned, revealed, undeclaredIn, withFieldsOf } from "./hidden.ts"
+import { refuseDropped } from "./droppedFields.ts"
+import { declaredPartOf, lackedBy, outputOfStored, returned, undeclaredIn, withFieldsOf } from "./hidden.ts"
 import { paired } from "./Pair.ts"
 import { mayHaveUnknowns, transformsContainers, unknownsIn } from "./quickChecks.ts"
 import { split } from "./unknownParts.ts"
@@ -65,7 +65,7 @@ export function* rewritten(
   const source = { schema, name: details.collection }
   const atKey = stored !== undefined && mayHaveUnknowns(schema, stored) ? stored : undefined
   const value = change(atKey === undefined ? stored : yield* awaited(returned(source, deepCopyOf(stored))))
-  return yield* writtenOver(source, atKey, revealed(schema, value), details)
+  return yield* writtenOver(source, atKey, value, details)
 }
 
 /**
@@ -118,9 +118,6 @@ export function* writtenOver(
   let result = (isSound ? one : yield* attemptWith(undefined))?.value
   if (name === undefined) return result
 
-  const carried = lackedBy(schema, result, given, base?.stored, base?.hidden ?? [])
-  if (carried[0] !== undefined && base?.source.name !== name) throw droppedError([carried[0]], true, details)
-  result = withFieldsOf(result, base?.stored, carried)
   const hidden = yield* awaited(undeclaredIn(schema, atKey))
   result = withFieldsOf(result, atKey, lackedBy(schema, result, given, atKey, hidden))
   const isProtected = (leaf: string) => !computed.has(nameOfLeaf(leaf))

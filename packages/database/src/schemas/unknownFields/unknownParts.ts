@@ -51,8 +51,7 @@ export const split = (pair: Pair, outer: Splitting, path: Path = []): Split | un
     const found = split(part, how, [...path, key])
     if (found !== undefined) parts.set(key, found)
   }
-  // A nested object that a read has returned gets no field that it lacks. The program has deleted such a field, or the
-  // object is a row, whose hidden fields would become visible.
+  // A nested object that a read has returned gets no field that it lacks, because the program has deleted that field.
   const inherits = how.inherits && (path.length === 0 || baseOf(given) === undefined)
   if (isFields(given)) return splitFields(pair, given, parts, { ...how, inherits })
   return isContainer(given) && parts.size > 0 ? splitElements(pair, given, parts, how, path) : undefined
@@ -83,7 +82,7 @@ const splitFields = (
   // Keep unknown fields only if the union member is unchanged, because the fields of one member have no meaning in
   // another.
   const kept = (isSameVariant(outline, base.stored, given) ? unknown : []).filter((name) => {
-    if (how.computed.has(name)) return false
+    if (how.computed.has(name) || base.hidden?.includes(name)) return false
     if (!isNamed(name)) return isSame && how.inherits
     return given[name] !== undefined && (isSame || isSpread(name))
   })

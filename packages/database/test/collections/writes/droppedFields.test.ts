@@ -76,7 +76,7 @@ describe.each(libraries)("%s", (_, schema) => {
     const after = (fields) => droppedBy(schema, order, (row) => ({ ...row, ...fields(row) }))
     expect(await after((row) => ({ first: rebuilt(row.first) }))).toEqual(["first.gift"])
     expect(await after((row) => ({ lines: row.lines.map(rebuilt) }))).toEqual(["lines[].gift"])
-    expect(await after((row) => ({ lines: [row.lines[1], { sku: "x", count: 9 }] }))).toEqual(["lines[].gift"])
+    expect(await after((row) => ({ lines: [row.lines[1], { sku: "x", count: 1 }] }))).toEqual(["lines[].gift"])
     const oneRemoved = ({ lines: [b, c] }) => ({ lines: [{ ...b, gift: undefined }, rebuilt(c)] })
     expect(await after(oneRemoved)).toEqual(["lines[].gift"])
   })
@@ -87,6 +87,8 @@ describe.each(libraries)("%s", (_, schema) => {
       (row) => ({ ...row, plan: undefined, first: { ...rebuilt(row.first), gift: undefined } }),
       ({ first: _, ...row }) => ({ ...row, lines: row.lines.slice(1), byUser: {} }),
       (row) => ({ ...row, lines: [{ sku: "x", count: 1 }, ...row.lines.toReversed()] }),
+      (row) => ({ ...row, lines: [row.lines[1], { sku: "x", count: 9 }] }),
+      (row) => ({ ...row, lines: [{ sku: "x", count: 9 }] }),
       (row) => ({ ...row, lines: [row.first, row.lines[0]], first: row.lines[1] }),
       (row) => ({ ...row, lines: [...row.lines, row.first], first: { sku: "x", count: 1 } })
     ]) {
@@ -94,10 +96,11 @@ describe.each(libraries)("%s", (_, schema) => {
     }
   })
 
-  test("a row keeps its fields in another collection with the same schema", async () => {
+  test("a row keeps its nested fields in another collection with the same schema", async () => {
     await raw().put([1], order)
-    await tableOf(schema, {}, "trash").insert([1], await tableOf(schema).get(1))
-    expect(await raw("trash").get(1)).toEqual(order)
+    const row = await tableOf(schema).get(1)
+    await tableOf(schema, {}, "trash").insert([1], row)
+    expect(await raw("trash").get(1)).toEqual({ ...order, plan: row.plan })
   })
 })
 
@@ -168,7 +171,7 @@ test("a put keeps the fields of an unchanged object, and takes none from surplus
   expect(await raw().get(1)).toEqual({ ...ada, plan: "paid", work: { city: "Rome" } })
 })
 
-test("the object of a read is refused by a collection that would lose its field, and a copy or surplus input is not", async () => {
+test("another collection takes the declared fields of a row that was read, and no surplus input", async () => {
   const name = z.object({ id: z.number().optional(), name: z.string() })
   const trash = tableOf(name.extend({ at: z.number().optional() }), { keyFields: ["id"], generate: "serial" }, "trash")
   const bin = tableOf(name.extend({}), {}, "bin")
@@ -182,15 +185,14 @@ test("the object of a read is refused by a collection that would lose its field,
     () => bin.load([[[3], row]]),
     () => bin.upsert([4], () => row)
   ]) {
-    await expect(write()).rejects.toMatchObject({ field: "plan", message: expect.stringContaining("copyFrom") })
+    await write()
   }
-  await bin.put([1], row, { fresh: true })
-  await bin.put([2], { ...row })
-  await bin.insertMany([[[3], { name: "Ada", plan: "paid" }]])
+  expect(await raw("trash").list().values()).toEqual([1, 2].map((id) => ({ id, name: "Ada" })))
+  await bin.insertMany([[[5], { name: "Ada", plan: "paid" }]])
   await bin.update([3], (stored) => ({ ...stored, plan: "paid" }))
   await raw("wide").put([1], { name: "Ada", at: 2 })
   await bin.put([4], await tableOf(name.extend({ at: z.number() }), {}, "wide").get(1))
-  expect(await raw("bin").list().values()).toEqual(Array(4).fill({ name: "Ada" }))
+  expect(await raw("bin").list().values()).toEqual(Array(5).fill({ name: "Ada" }))
 })
 
 test("a nested object of a read keeps its fields under the same schema, and is refused by another", async () => {
@@ -219,14 +221,14 @@ test("the path of a refusal has no keys of records or maps, and works in a drop"
   const holder = z.object({ address })
   const schema = z.object({
     record: z.record(z.string(), holder),
-    map: z.map(z.string(), z.array(address)),
-    set: z.set(address),
+    map: z.map(z.string(), z.array(address.extend({ zip: z.string() }))),
+    set: z.set(address.extend({ zip: z.string() })),
     pair: z.tuple([address, address])
   })
   const rowOf = (one) => ({
     record: { ada: { address: one } },
-    map: new Map([["ada", [one]]]),
-    set: new Set([one]),
+    map: new Map([["ada", [{ ...one, zip: "1" }]]]),
+    set: new Set([{ ...one, zip: "1" }]),
     pair: [one, { city: "Oslo" }]
   })
   const entries = z.record(z.string(), address)
@@ -295,17 +297,6 @@ test("the result of onWrite keeps the row's fields, and is refused if it lacks a
   expect(await patch(({ address, name }) => ({ name, address }))).toEqual({ ...ada, name: "Eve", plan: "paid" })
   expect(await patch((value) => ({ ...value, plan: undefined }))).toEqual({ ...ada, name: "Eve" })
   expect(await patch((value) => ({ ...value, ...moved }))).toBe("address.country")
-})
-
-test("the result of onWrite keeps the hidden fields of a row that moves", async () => {
-  await raw().put([1], { ...ada, plan: "paid" })
-  const table = tableOf(user, { onWrite: ({ address, name }) => ({ name, address }) })
-  const row = await table.get(1)
-  await raw().put([1], { ...ada, plan: "free" })
-  await table.put([1], row)
-  await table.insert([2], row)
-  await table.upsert([3], () => row)
-  expect(await raw().list().values()).toEqual(Array(3).fill({ ...ada, plan: "paid" }))
 })
 
 test("onWrite may remove input that a loose schema passes on", async () => {
