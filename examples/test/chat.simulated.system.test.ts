@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test"
 import { simulate } from "reefkv/testing"
+import { ciOrHunt } from "../../scripts/sample.ts"
 import { messages, messagesIn, say, speakersIn } from "../chat.ts"
 
 test("chat: with crashes and lost answers, a browser gets each message once, and knows who has written", async () => {
@@ -12,7 +13,7 @@ test("chat: with crashes and lost answers, a browser gets each message once, and
     await say(db, "coffee", { name: `${name} elsewhere`, text: "hello" })
   }
   await simulate({
-    seeds: 3,
+    seeds: ciOrHunt(1, 3),
     // The browser outlives the server. It remembers the id of the last event, and connects again.
     state: () => ({ sent: [], browser: { lastId: undefined, lines: [], speakers: [] } }),
     processes: { ada: person, bob: person },

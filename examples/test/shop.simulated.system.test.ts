@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test"
 import { simulate } from "reefkv/testing"
+import { ciOrHunt } from "../../scripts/sample.ts"
 import { buy, follow, orders, products, stockUp } from "../shop.ts"
 
 test("shop: with crashes and lost answers, each cup and packet is sold once, and the page ends up current", async () => {
@@ -14,7 +15,7 @@ test("shop: with crashes and lost answers, each cup and packet is sold once, and
     }
   }
   await simulate({
-    seeds: 3,
+    seeds: ciOrHunt(1, 3),
     state: () => ({ receipts: [], page: {} }),
     setup: stockUp,
     processes: { ada: customer, bob: customer, eve: customer },

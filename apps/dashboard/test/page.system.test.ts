@@ -3,6 +3,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
 import type { Browser, Locator, Page } from "playwright-core"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { chromiumPath, laptop, launch, phone, visit } from "./browser.ts"
 import { type Scenario, worldOf } from "./fake/scenarios.ts"
 import { type Served, serve } from "./fake/serve.ts"
@@ -346,7 +347,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await page.setViewportSize(laptop)
   })
 
-  test("draws 20,000 regions on 100 stores while they change", async () => {
+  huntTest("draws 20,000 regions on 100 stores while they change", async () => {
     await start("huge")
     await says(page.locator(".caption"), "Each row is a store")
     const frames = page.evaluate(async () => {

@@ -15,6 +15,7 @@ import {
   startCluster
 } from "@reefkv/node/testing"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000
@@ -30,7 +31,7 @@ const failureOf = (promise: Promise<unknown>): Promise<string> =>
   )
 
 describe("SIGTERM and a restart during a load", () => {
-  test(
+  huntTest(
     "one store after another, the last one with a new address: no put fails, no data is lost",
     async () => {
       await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
@@ -53,7 +54,7 @@ describe("SIGTERM and a restart during a load", () => {
     testTimeoutMs
   )
 
-  test(
+  huntTest(
     "the scheduler: stores and clients reconnect",
     async () => {
       await using cluster = await startCluster({ stores: 1, engine: "sqlite" })
@@ -76,7 +77,7 @@ describe("SIGTERM and a restart during a load", () => {
 })
 
 describe("two of three stores down", () => {
-  test(
+  huntTest(
     "no write is acknowledged and no outdated value is returned; with one store restarted both work again",
     async () => {
       await using cluster = await startCluster({ stores: 3, engine: "sqlite" })
@@ -211,7 +212,7 @@ describe("a store whose standard output is closed", () => {
 })
 
 describe("a full disk", () => {
-  test(
+  huntTest(
     "the store rejects writes, serves reads, logs it, and accepts writes again once there is space",
     async () => {
       await using cluster = await startCluster({ stores: 1, engine: "sqlite" })

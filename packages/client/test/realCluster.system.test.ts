@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test"
 import type { ApiVersion } from "@reefkv/wire"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
+import { huntTest } from "../../../scripts/sample.ts"
 import { toBytes, toText } from "../src/contract/Bytes.ts"
 import type { KvError } from "../src/contract/KvError.ts"
 import { connect } from "../src/facade/connect.ts"
@@ -117,57 +118,61 @@ describe("three real stores", () => {
     await stop()
   })
 
-  test("writes and reads continue while regions split, leaders move and a store stops", async () => {
-    const { cluster, stop } = await start(3)
-    const kv = await connect(cluster.address, { attemptTimeoutMs: 1_000 })
-    const keys = Array.from({ length: 300 }, (_, i) => `k${String(i).padStart(3, "0")}`)
-    await kv.putMany(keys.map((key) => [key, "0"] as const))
-    const failures: Array<string> = []
-    const refused = (error: KvError) => void failures.push(error.message)
-    let stopped = false
-    let rounds = 0
-    const last = new Map<string, string>()
-    const traffic = async (mine: ReadonlyArray<string>) => {
-      while (!stopped) {
-        const value = `${++rounds}`
-        await Promise.all(
-          mine.map(async (key) => {
-            await kv.put(key, value)
-            last.set(key, value)
-            const read = await kv.getString(key)
-            if (read !== value) failures.push(`${key}: wrote ${value}, read ${read}`)
-          })
-        ).catch(refused)
+  huntTest(
+    "writes and reads continue while regions split, leaders move and a store stops",
+    async () => {
+      const { cluster, stop } = await start(3)
+      const kv = await connect(cluster.address, { attemptTimeoutMs: 1_000 })
+      const keys = Array.from({ length: 300 }, (_, i) => `k${String(i).padStart(3, "0")}`)
+      await kv.putMany(keys.map((key) => [key, "0"] as const))
+      const failures: Array<string> = []
+      const refused = (error: KvError) => void failures.push(error.message)
+      let stopped = false
+      let rounds = 0
+      const last = new Map<string, string>()
+      const traffic = async (mine: ReadonlyArray<string>) => {
+        while (!stopped) {
+          const value = `${++rounds}`
+          await Promise.all(
+            mine.map(async (key) => {
+              await kv.put(key, value)
+              last.set(key, value)
+              const read = await kv.getString(key)
+              if (read !== value) failures.push(`${key}: wrote ${value}, read ${read}`)
+            })
+          ).catch(refused)
+        }
       }
-    }
-    const running = [traffic(keys.slice(0, 100)), traffic(keys.slice(100, 200)), traffic(keys.slice(200))]
-    const { scheduler } = cluster
+      const running = [traffic(keys.slice(0, 100)), traffic(keys.slice(100, 200)), traffic(keys.slice(200))]
+      const { scheduler } = cluster
 
-    await Effect.runPromise(kv.client.splitRegions(["k075", "k150", "k225"]))
-    await Effect.runPromise(untilRegions(cluster, (regions) => regions.length === 4))
-    for (const { leader, region } of await Effect.runPromise(scheduler.regions)) {
-      const to = region?.peers.find(({ storeId }) => storeId !== leader?.storeId)
-      if (region === undefined || to === undefined) continue
+      await Effect.runPromise(kv.client.splitRegions(["k075", "k150", "k225"]))
+      await Effect.runPromise(untilRegions(cluster, (regions) => regions.length === 4))
+      for (const { leader, region } of await Effect.runPromise(scheduler.regions)) {
+        const to = region?.peers.find(({ storeId }) => storeId !== leader?.storeId)
+        if (region === undefined || to === undefined) continue
+        await Effect.runPromise(
+          Effect.ignore(scheduler.addOperator({ kind: "transfer-leader", regionId: region.id, toStoreId: to.storeId }))
+        )
+      }
+      const before = rounds
+      await cluster.stores[2]?.stop.pipe(Effect.runPromise)
+      const stoppedStore = cluster.stores[2]?.storeId
       await Effect.runPromise(
-        Effect.ignore(scheduler.addOperator({ kind: "transfer-leader", regionId: region.id, toStoreId: to.storeId }))
+        untilRegions(cluster, (regions) => regions.every(({ leader }) => leader?.storeId !== stoppedStore))
       )
-    }
-    const before = rounds
-    await cluster.stores[2]?.stop.pipe(Effect.runPromise)
-    const stoppedStore = cluster.stores[2]?.storeId
-    await Effect.runPromise(
-      untilRegions(cluster, (regions) => regions.every(({ leader }) => leader?.storeId !== stoppedStore))
-    )
-    while (rounds < before + 30) await new Promise((resolve) => setImmediate(resolve))
-    stopped = true
-    await Promise.all(running)
+      while (rounds < before + 30) await new Promise((resolve) => setImmediate(resolve))
+      stopped = true
+      await Promise.all(running)
 
-    expect(failures).toEqual([])
-    const values = (await kv.getMany(keys)).map((value) => toText(value ?? new Uint8Array()))
-    expect(values).toEqual(keys.map((key) => last.get(key) ?? "0"))
-    await kv.close()
-    await stop()
-  }, 120_000)
+      expect(failures).toEqual([])
+      const values = (await kv.getMany(keys)).map((value) => toText(value ?? new Uint8Array()))
+      expect(values).toEqual(keys.map((key) => last.get(key) ?? "0"))
+      await kv.close()
+      await stop()
+    },
+    120_000
+  )
 
   test("a watch has every change once, in order, through splits and ten changes of leaders", async () => {
     const { cluster, stop } = await start(3, { apiVersion: "V1" })

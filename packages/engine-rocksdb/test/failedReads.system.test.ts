@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { scaled } from "../../node/src/testing/deadlines.ts"
@@ -23,12 +24,14 @@ const files = {
   ]
 }
 
-test.skipIf(!hasStrace).each([
-  ["sqlite", "pread64,read", 29],
-  ["sqlite", "pread64,read", 113],
-  ["sqlite", "%%stat,?access", 61],
-  ["rocksdb", "pread64,read", 43]
-])(
+test
+  .skipIf(!hasStrace)
+  .each([
+    ["sqlite", "pread64,read", 29],
+    ...ciOrHunt([], [["sqlite", "pread64,read", 113]]),
+    ["sqlite", "%%stat,?access", 61],
+    ["rocksdb", "pread64,read", 43]
+  ])(
   "a store on %s is intact after one in a few calls of %s has failed (one in %d)",
   (kind, calls, period) => {
     const root = realpathSync(mkdtempSync(join(tmpdir(), "reefkv-reads-")))

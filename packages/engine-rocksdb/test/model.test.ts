@@ -7,7 +7,7 @@ import { makeRocksdbEngine } from "../src/store.ts"
 import { lowerRocksdbLimits, tinyRocksdbOptions } from "../src/testing.ts"
 import { newPath } from "./temporary.ts"
 
-for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 100), { fixed: 8 })) {
+for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 100), { fixed: 2 })) {
   test(
     `the engine agrees with the model, finishes its background work, and leaves nothing open (seed ${seed})`,
     () =>

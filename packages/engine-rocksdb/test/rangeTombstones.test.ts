@@ -15,6 +15,7 @@ import {
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { loadBinding } from "../src/binding.ts"
 import { Rows } from "../src/Rows.ts"
 import { makeRocksdbEngine } from "../src/store.ts"
@@ -166,6 +167,6 @@ test("random batches with many range deletes and restarts agree with a sorted ar
         })
       )
     ),
-    { numRuns: 60 }
+    { numRuns: ciOrHunt(15, 60) }
   )
 }, 120_000)

@@ -13,6 +13,7 @@ import {
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { makeRocksdbEngine } from "../src/store.ts"
 import { newPath } from "./temporary.ts"
 
@@ -76,7 +77,7 @@ test("memtables that take several event-loop ticks agree with a sorted array, al
         })
       )
     ),
-    { numRuns: 12 }
+    { numRuns: ciOrHunt(5, 12) }
   )
 })
 

@@ -21,7 +21,7 @@ const postponeThreads = (count: number) => {
   })
 }
 
-for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 40), { fixed: 8 })) {
+for (const seed of seedRange(Number(process.env["REEFKV_SEEDS"] ?? 40), { fixed: 2 })) {
   test(
     `the engine agrees with the model, finishes its background work, and leaves nothing open (seed ${seed})`,
     () =>

@@ -3,6 +3,7 @@ import { expect, spyOn, test } from "bun:test"
 import { makeKv } from "@reefkv/client"
 import { makeDatabase } from "@reefkv/database"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { holdingTime, virtualStore } from "../../../tests/product/virtualStore.ts"
 import { inProcessTikv } from "../../client/test/tikv/inProcessTikv.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
@@ -24,7 +25,7 @@ test("rows and their search table follow puts, deletes and expiries", async () =
     () => advanceClock(db, "1h")
   ]
   const step = fc.tuple(fc.constantFrom(...writes), fc.nat(5), fc.constantFrom("red", "green"))
-  for (const steps of await fc.sample(fc.array(step, { maxLength: 4 }), { numRuns: 50 })) {
+  for (const steps of await fc.sample(fc.array(step, { maxLength: 4 }), { numRuns: ciOrHunt(15, 50) })) {
     const rows = await compare(db, sql, items)
     const found = await rowsOf(
       sql,

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { type ApiVersion, compareBytes, concatBytes, keyspaceEnd, keyspacePrefix, kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { rawCompareAndSwap } from "../src/raw/compareAndSwap.ts"
 import { rawDelete } from "../src/raw/delete.ts"
 import { rawDeleteRange } from "../src/raw/deleteRange.ts"
@@ -137,7 +138,7 @@ for (const apiVersion of ["V1TTL", "V2"] satisfies ReadonlyArray<ApiVersion>) {
         }
         await w.close()
       }),
-      { numRuns: 150 }
+      { numRuns: ciOrHunt(40, 150) }
     )
   })
 }

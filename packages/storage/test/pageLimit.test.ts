@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { EMPTY, kvrpcpb, nextKey, pairBytes, ReplyMemory } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { rawBatchGet } from "../src/raw/batchGet.ts"
 import { rawPut } from "../src/raw/put.ts"
 import { rawScan } from "../src/raw/scan.ts"
@@ -69,7 +70,7 @@ test("the pages of a scan add up to the scan without a limit, which is never cut
       expect(found).toEqual(pairsIn(whole))
     }
   })
-  await fc.assert(property, { numRuns: 15 })
+  await fc.assert(property, { numRuns: ciOrHunt(5, 15) })
 })
 
 test("a batch get covers exactly the keys that its cut names", async () => {
@@ -90,7 +91,7 @@ test("a batch get covers exactly the keys that its cut names", async () => {
       }
     }
   })
-  await fc.assert(property, { numRuns: 15 })
+  await fc.assert(property, { numRuns: ciOrHunt(5, 15) })
 })
 
 test("KvRead marks a full page of entries, and ends its values early", async () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { huntTest } from "../../../scripts/sample.ts"
 import { disturbanceNames } from "../src/disturb/disturbances.ts"
 import { whyNoVolumes } from "../src/disturb/volumes.ts"
 import { whyNoStrace } from "../src/power/strace.ts"
@@ -22,7 +23,7 @@ const chaos = async (...args) => {
   return { output, exitCode: await child.exited }
 }
 
-test.skipIf(obstacle !== undefined)(
+huntTest.skipIf(obstacle !== undefined)(
   "disturbances that destroy nothing harm no other caller, and leave nothing behind",
   async () => {
     const { exitCode, output } = await chaos("--disturb", "all", "--repeats", "1", "--clients", "1", "--seed", "test")

@@ -2,13 +2,16 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { argumentsWith, blockWith, expectNoSecret, secretsOf, shopOf, tell, timeoutMs } from "./guideStory.ts"
 import { makePrograms } from "./programs.ts"
 
-for (const [title, opening, restore] of [
+const stories = [
   ["a directory", 'keep: "30d"', "shop.db restore"],
   ["a directory without a volume", "durable: true", undefined]
-] as const) {
+] as const
+
+for (const [title, opening, restore] of sampleOf(stories, (_, at) => at === 0)) {
   test.skipIf(minioPath === undefined)(
     withMinio(title),
     async () => {

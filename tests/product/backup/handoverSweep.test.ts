@@ -1,8 +1,9 @@
 /** A sample of the sweep. handoverSweep.hunt.test.ts runs all cases. */
 import { expect, test } from "bun:test"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { casesOf, failuresOf } from "./handoverSweep.ts"
 
-test.each([true, false])(
+test.each(ciOrHunt([true], [true, false]))(
   "a handover survives an accident of a request (durable: %p)",
   async (isDurable) => {
     const all = await casesOf(isDurable)

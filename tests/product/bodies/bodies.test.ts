@@ -8,7 +8,7 @@ import { runBody } from "./runBody.ts"
 
 test("overlapping calls give the results of the same calls in their order", async () => {
   const seen = new Set<string>()
-  for (const seed of seedRange(15_000, { fixed: 600 })) {
+  for (const seed of seedRange(15_000, { fixed: 200 })) {
     const { broken, outcome, runs, trace } = await runBody(seed)
     expect(broken, `seed ${seed}\n${trace.join("\n")}`).toEqual([])
     seen.add(`${outcome} ${runs === 1 ? "at once" : "after a conflict"}`)

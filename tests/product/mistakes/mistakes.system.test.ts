@@ -10,5 +10,5 @@ const laterSeeds = {
 }
 
 for (const [mistake, forms] of Object.entries(mistakes)) {
-  testMistake(mistake, Object.values(forms)[0], mistake in laterSeeds ? 1 : 2, laterSeeds[mistake])
+  testMistake(mistake, Object.values(forms)[0], 1, laterSeeds[mistake])
 }

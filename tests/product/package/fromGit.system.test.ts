@@ -5,6 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { build } from "esbuild"
 import { deadLinks } from "../../../scripts/deadLinks.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { writeRepository } from "../installable.ts"
 import { gitInstalls, wordsOf } from "../readmeCommands.ts"
 
@@ -96,7 +97,7 @@ test.concurrent(
   installTimeoutMs
 )
 
-test.concurrent(
+huntTest.concurrent(
   "Bun runs no script of a dependency, so the first import builds the package and says so",
   async () =>
     expect(await installAndUse("bun", gitInstalls.bun.replace(" --trust", ""))).toContain("building the package, once"),

@@ -30,6 +30,7 @@ import { Effect } from "effect"
 import { makeRealCluster } from "../../../packages/client/test/RealCluster.ts"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { deadLinks } from "../../../scripts/deadLinks.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
 import { runExample } from "../readmeCommands.ts"
@@ -467,7 +468,7 @@ withNodes("the command line keeps compiled code only in a home directory that ex
   expect([hasCacheIn(join(home, "missing")), hasCacheIn(home)]).toEqual([false, true])
 })
 
-test.each([
+const schemaTests = [
   [
     [
       "../effect/patch",
@@ -486,7 +487,9 @@ test.each([
     ],
     "^(?!.*a default from the clock gives).*(zod|valibot|arktype|Effect)"
   ]
-])(
+]
+
+test.each(sampleOf(schemaTests, (_, at) => at === 0))(
   "the tests of schema libraries pass on the package: %j",
   (names, pattern) => {
     const files = names.map((name) => join(import.meta.dir, `${name}.test.ts`))

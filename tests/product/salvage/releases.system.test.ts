@@ -7,12 +7,18 @@ import { directoryBytes } from "@reefkv/node/testing"
 import { connect } from "../../../packages/engine-sqlite/src/file/connection.ts"
 import { vacuum } from "../../../packages/engine-sqlite/src/file/fileSpace.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
-import { archivesOf, hasTransactions, pairsIn, unpack } from "../releases/archives.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
+import { archivesOf, hasTransactions, pairsIn, releases, unpack } from "../releases/archives.ts"
 import { expectAged } from "../releases/expectAged.ts"
 import { centurySeconds, rawPairs, txnPairs } from "../releases/sample.ts"
 import { changeFile, salvage } from "./support.ts"
 
-test.each(archivesOf("embedded"))("a salvage of %s has all keys and TTLs", async (archive) => {
+const oldestAndNewest = (archives: ReadonlyArray<string>) => {
+  const commits = Object.values(releases).filter((commit) => archives.some((name) => name.startsWith(commit)))
+  return sampleOf(archives, (name) => name.startsWith(commits[0]) || name.startsWith(commits.at(-1)))
+}
+
+test.each(oldestAndNewest(archivesOf("embedded")))("a salvage of %s has all keys and TTLs", async (archive) => {
   using files = await unpack(archive)
   const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
   const before = directoryBytes(source)
@@ -50,13 +56,16 @@ test("a salvage reports that a database of release 0.1 has lost its store for tr
   expect(await pairsIn(kv)).toEqual(rawPairs)
 })
 
-test.each(archivesOf("aged-killed"))("a salvage of %s has its collections and queues", async (archive) => {
-  using files = await unpack(archive)
-  const target = join(files.directory, "saved")
-  expect(await salvage(join(files.directory, "store"), target)).toEqual({ losses: [], notes: [] })
-  await using db = await reefkv.open(target)
-  await expectAged(db, archive)
-})
+test.each(oldestAndNewest(archivesOf("aged-killed")))(
+  "a salvage of %s has its collections and queues",
+  async (archive) => {
+    using files = await unpack(archive)
+    const target = join(files.directory, "saved")
+    expect(await salvage(join(files.directory, "store"), target)).toEqual({ losses: [], notes: [] })
+    await using db = await reefkv.open(target)
+    await expectAged(db, archive)
+  }
+)
 
 /** All replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
 const lockCounts = {

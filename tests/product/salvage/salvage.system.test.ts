@@ -9,6 +9,7 @@ import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
 import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { damageAtRandom } from "./damages.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { makeSamples, salvageAfter } from "./trials.ts"
@@ -105,7 +106,7 @@ test.each([
   expect(silent).toEqual([])
 })
 
-test.each([1, 2, 3, 4])("random damage %d is not silent", async (seed) => {
+test.each(ciOrHunt([1], [1, 2, 3, 4]))("random damage %d is not silent", async (seed) => {
   const sample = seed % 2 === 0 ? samples.closed : samples.killed
   expect((await salvageAfter(sample, (directory) => damageAtRandom(directory, seed))).silent).toEqual([])
 })

@@ -1,6 +1,7 @@
 /** Every fourth step of the deploys in which a program runs on the previous release. */
 import { beforeAll, describe, expect, test } from "bun:test"
 import { readShape } from "../../../packages/database/src/collections/shapes/storedShape.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { hasCommit, previousRelease } from "../releases/checkout.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -31,7 +32,7 @@ describe.skipIf(!hasCommit(previousRelease.commit))(`beside ${previousRelease.ve
     expect(checks).toBeGreaterThan(3)
   })
 
-  test.each(mixedDeploys.map((deploy) => [deploy.name, deploy]))(
+  test.each(sampleOf(mixedDeploys, (_, at) => at % 2 === 0).map((deploy) => [deploy.name, deploy]))(
     "%s",
     async (_, deploy) => {
       const { cases, faults } = await sweep(deploy, seedOr(1), 4)

@@ -1,5 +1,6 @@
 /** See compare.ts. On nodes an upgrade waits for leases, so here it runs in a directory. */
 import { test } from "bun:test"
+import { huntTest } from "../../../scripts/sample.ts"
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { compareUnderFaults } from "./compare.ts"
@@ -14,7 +15,7 @@ test.concurrent(
   timeoutMs
 )
 
-test.concurrent(
+huntTest.concurrent(
   "SQL equals list on a node",
   () => compareUnderFaults({ ...once, nodes: 1, steps: ["split", "kill-server", "older-directories"] }),
   timeoutMs

@@ -1,6 +1,7 @@
 /** ChangeOrder alone: changes of many spans, with restarts, splits and little memory, against the sorted list of all commits. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { ChangeOrder, type ChangeRow, type Span } from "../../src/watch/ChangeOrder.ts"
 import { bytes } from "../FakeCluster.ts"
 
@@ -132,5 +133,5 @@ test("every change once and in order, in bounded memory, whatever is resolved, r
     expect(taken.map(shown)).toEqual(sorted.map(shown))
     expect(order.size).toBe(0)
   })
-  await fc.assert(property, { numRuns: 500 })
+  await fc.assert(property, { numRuns: ciOrHunt(125, 500) })
 })

@@ -1,10 +1,11 @@
 /** The safety properties of Raft in randomly driven groups; see support/World.ts. */
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { World, type WorldOptions } from "./support/World.ts"
 
 /** A longer search: `REEFKV_SEED=7 RAFT_RUNS=2000 RAFT_STEPS=12000 bun test packages/core/test/raft/safety.test.ts`. */
-const runs = Number(process.env["RAFT_RUNS"] ?? 20)
+const runs = Number(process.env["RAFT_RUNS"] ?? ciOrHunt(8, 20))
 const steps = Number(process.env["RAFT_STEPS"] ?? 4000)
 const base: WorldOptions = {
   voters: 3,

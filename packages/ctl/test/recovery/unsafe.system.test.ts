@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { connect } from "@reefkv/client"
 import { awaitCondition, awaitReplicated, startCluster, storeRegions } from "@reefkv/node/testing"
+import { huntTest } from "../../../../scripts/sample.ts"
 import { jsonAt, runAt } from "../support/runCtl.ts"
 
 interface Plan {
@@ -12,76 +13,80 @@ interface Plan {
 
 const value = (key: string) => `value of ${key}`
 
-test("a cluster goes on from one of three stores", async () => {
-  await using cluster = await startCluster({
-    stores: 3,
-    engine: "sqlite",
-    schedulerFlags: { "schedule.store-disconnected": "1500ms" }
-  })
-  const pd = cluster.scheduler.address
-  const json = <A>(...args: ReadonlyArray<string>) => jsonAt<A>(pd, ...args)
-  const [survivor, ...others] = cluster.stores
-  if (survivor === undefined) throw new Error("no store")
-  const lostIds = others.map(({ storeId }) => String(storeId))
-  expect(await runAt(pd, "split", "key/1", "key/2")).toHaveLength(1)
+huntTest(
+  "a cluster goes on from one of three stores",
+  async () => {
+    await using cluster = await startCluster({
+      stores: 3,
+      engine: "sqlite",
+      schedulerFlags: { "schedule.store-disconnected": "1500ms" }
+    })
+    const pd = cluster.scheduler.address
+    const json = <A>(...args: ReadonlyArray<string>) => jsonAt<A>(pd, ...args)
+    const [survivor, ...others] = cluster.stores
+    if (survivor === undefined) throw new Error("no store")
+    const lostIds = others.map(({ storeId }) => String(storeId))
+    expect(await runAt(pd, "split", "key/1", "key/2")).toHaveLength(1)
 
-  const kv = await connect(pd)
-  const early = Array.from({ length: 60 }, (_, i) => `key/${i % 4}/${i}`)
-  await kv.putMany(early.map((key) => [key, value(key)] as const))
-  await awaitReplicated(cluster.stores)
-  expect(String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds, "--accept-loss"))).toContain("is alive")
+    const kv = await connect(pd)
+    const early = Array.from({ length: 60 }, (_, i) => `key/${i % 4}/${i}`)
+    await kv.putMany(early.map((key) => [key, value(key)] as const))
+    await awaitReplicated(cluster.stores)
+    expect(String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds, "--accept-loss"))).toContain("is alive")
 
-  // The stores are killed while writes are under way.
-  const acknowledged = new Set(early)
-  let isWriting = true
-  const writers = Array.from({ length: 4 }, async (_, writer) => {
-    for (let i = 0; isWriting; i++) {
-      const key = `key/${writer}/late/${i}`
-      await kv.put(key, value(key)).then(
-        () => acknowledged.add(key),
-        () => {}
+    // The stores are killed while writes are under way.
+    const acknowledged = new Set(early)
+    let isWriting = true
+    const writers = Array.from({ length: 4 }, async (_, writer) => {
+      for (let i = 0; isWriting; i++) {
+        const key = `key/${writer}/late/${i}`
+        await kv.put(key, value(key)).then(
+          () => acknowledged.add(key),
+          () => {}
+        )
+      }
+    })
+    await awaitCondition("writes under load", () => (acknowledged.size > early.length + 40 ? true : undefined))
+    await Promise.all(others.map((store) => store.kill()))
+    isWriting = false
+    await awaitCondition("the scheduler misses the stores", async () => {
+      const stores = await json<ReadonlyArray<{ store: { state_name: string } }>>("stores")
+      return stores.filter(({ store }) => store.state_name === "Disconnected").length === 2 ? true : undefined
+    })
+    const isSurvivor = ["--store", String(survivor.storeId)]
+    const regionIds = (await storeRegions(survivor.statusAddress)).map(({ id }) => id)
+    const logs = await Promise.all(
+      regionIds.map((id) =>
+        json<ReadonlyArray<{ text: string }>>("raft", "log", String(id), ...isSurvivor, "--last", "1000")
       )
-    }
-  })
-  await awaitCondition("writes under load", () => (acknowledged.size > early.length + 40 ? true : undefined))
-  await Promise.all(others.map((store) => store.kill()))
-  isWriting = false
-  await awaitCondition("the scheduler misses the stores", async () => {
-    const stores = await json<ReadonlyArray<{ store: { state_name: string } }>>("stores")
-    return stores.filter(({ store }) => store.state_name === "Disconnected").length === 2 ? true : undefined
-  })
-  const isSurvivor = ["--store", String(survivor.storeId)]
-  const regionIds = (await storeRegions(survivor.statusAddress)).map(({ id }) => id)
-  const logs = await Promise.all(
-    regionIds.map((id) =>
-      json<ReadonlyArray<{ text: string }>>("raft", "log", String(id), ...isSurvivor, "--last", "1000")
     )
-  )
-  const logged = logs.flat().flatMap(({ text }) => [...text.matchAll(/put (\S+) /g)].map(([, key = ""]) => key))
-  const kept = [...new Set([...early, ...logged])].filter((key) => acknowledged.has(key))
-  expect(kept.length).toBeGreaterThan(early.length)
+    const logged = logs.flat().flatMap(({ text }) => [...text.matchAll(/put (\S+) /g)].map(([, key = ""]) => key))
+    const kept = [...new Set([...early, ...logged])].filter((key) => acknowledged.has(key))
+    expect(kept.length).toBeGreaterThan(early.length)
 
-  const plan = await json<Plan>("unsafe", "remove-failed-stores", ...lostIds, "--dry-run")
-  expect(plan.kept.map(({ regionId }) => regionId).sort()).toEqual([...regionIds].sort())
-  expect(plan.kept.every(({ storeId }) => storeId === survivor.storeId)).toBe(true)
-  expect(plan.lost).toEqual([])
-  const refusal = String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds))
-  expect(refusal).toContain("nothing was changed")
+    const plan = await json<Plan>("unsafe", "remove-failed-stores", ...lostIds, "--dry-run")
+    expect(plan.kept.map(({ regionId }) => regionId).sort()).toEqual([...regionIds].sort())
+    expect(plan.kept.every(({ storeId }) => storeId === survivor.storeId)).toBe(true)
+    expect(plan.lost).toEqual([])
+    const refusal = String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds))
+    expect(refusal).toContain("nothing was changed")
 
-  const done = String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds, "--accept-loss"))
-  expect(done).toContain(`${regionIds.length} regions recovered`)
-  await Promise.all(writers)
-  const values = await Promise.all(kept.map((key) => kv.get(key)))
-  expect(values.map((one) => (one === undefined ? undefined : Buffer.from(one).toString()))).toEqual(kept.map(value))
-  await kv.put("key/after", "again")
+    const done = String(await runAt(pd, "unsafe", "remove-failed-stores", ...lostIds, "--accept-loss"))
+    expect(done).toContain(`${regionIds.length} regions recovered`)
+    await Promise.all(writers)
+    const values = await Promise.all(kept.map((key) => kv.get(key)))
+    expect(values.map((one) => (one === undefined ? undefined : Buffer.from(one).toString()))).toEqual(kept.map(value))
+    await kv.put("key/after", "again")
 
-  // A new store gets copies.
-  const added = await cluster.addStore()
-  await awaitCondition("replicas on the new store", async () =>
-    (await storeRegions(added.statusAddress)).length === regionIds.length ? true : undefined
-  )
-  await kv.close()
-}, 120_000)
+    // A new store gets copies.
+    const added = await cluster.addStore()
+    await awaitCondition("replicas on the new store", async () =>
+      (await storeRegions(added.statusAddress)).length === regionIds.length ? true : undefined
+    )
+    await kv.close()
+  },
+  120_000
+)
 
 test("keys without any replica are named, and get an empty region only on request", async () => {
   await using cluster = await startCluster({

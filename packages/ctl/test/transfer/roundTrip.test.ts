@@ -2,12 +2,13 @@
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import type { Database } from "../../../reefkv/src/index.ts"
 import { openFiles } from "./files.ts"
 import { anyFields, anyValues, oldParcels, orders, parcels, texts } from "./roundTrip.ts"
 
 const module = join(import.meta.dir, "roundTrip.ts")
-const numRuns = 4
+const numRuns = ciOrHunt(2, 4)
 
 const text = fc.oneof(
   fc.constantFrom("", " ", "NULL", "\\N", "null", "007", "1.234", "true", '"a"', "[1]", "2024-01-02", "=1", "'=1"),

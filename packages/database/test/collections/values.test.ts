@@ -5,6 +5,7 @@ import { runInNewContext } from "node:vm"
 import { Encoder } from "cbor-x/encode"
 import * as fc from "fast-check"
 import { z } from "zod"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { collection, open, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { warn } from "../../src/events/events.ts"
 import { decodeValue, encodeExactly } from "../../src/format/values.ts"
@@ -102,7 +103,7 @@ test("random values are read back or refused", async () => {
     expect(isDeepStrictEqual(withEntries(decodeValue(bytes)), withEntries(value)) || value).toBe(true)
   }
   const values = fc.anything({ ...kinds, stringUnit: "binary" })
-  await fc.assert(fc.property(values, isKept), { numRuns: 500 })
+  await fc.assert(fc.property(values, isKept), { numRuns: ciOrHunt(125, 500) })
 })
 
 test("values that the library has written by itself are read", () => {

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test"
 import { inspect } from "node:util"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { fieldPickerOf } from "../../src/format/pickFields.ts"
 import { decodeValue, encodeExactly } from "../../src/format/values.ts"
 
@@ -33,7 +34,7 @@ test("the fields of a plain object are those of the decoded value", async () => 
       const bytes = new Uint8Array(encodeExactly(value))
       expect(pick(fields, bytes)).toStrictEqual(decoded(fields, bytes))
     }),
-    { numRuns: 500 }
+    { numRuns: ciOrHunt(125, 500) }
   )
 })
 

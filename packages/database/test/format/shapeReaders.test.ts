@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
 import { inspect } from "node:util"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { decodePlain, longBytesMax, notPlain } from "../../src/format/decodePlain.ts"
 import { addReader, firstFieldOf, forgetShapes, objectsPerReader, readersMax } from "../../src/format/objectShapes.ts"
 import { encodeExactly } from "../../src/format/values.ts"
@@ -50,7 +51,7 @@ test("a reader answers as the general decoder, for other types, other names, dam
       expect(learnReader(row)).toBe(true)
       expect(inputs.map(printed)).toEqual(expected)
     }),
-    { numRuns: 80 }
+    { numRuns: ciOrHunt(20, 80) }
   )
 })
 

@@ -115,7 +115,8 @@ test("due messages of a group run although they were left without a promotion", 
   jobs.consume(({ value }) => got.push(value))
   await pause(1_200)
   expect(got).toEqual(["a", "b"])
-  await pause(3_500_000)
+  world().block(3_440_000)
+  await pause(60_000)
   expect([got, await jobs.counts()]).toEqual([["a", "b", "c"], none])
 })
 

@@ -213,7 +213,9 @@ test("an ambiguous schedule that an earlier release has stored goes on, and can 
   await db.in(work.messages).patch(["schedule:tick", 0, 0n, 0], { cron: "0 9 * * ? *" })
   const got = []
   jobs.consume(({ occurrence }) => got.push(occurrence.at.toISOString().slice(11, 16)))
-  await pause(4_200_000)
+  await pause(600_000)
+  world().block(3_480_000)
+  await pause(120_000)
   await jobs.repeat("tick", "a", { cron: "0 9 * * *" })
   expect([got, (await jobs.repeating())[0].next.getUTCHours()]).toEqual([["00:09", "01:09"], 9])
 })

@@ -41,7 +41,7 @@ const randomBatch = (random): WriteBatch => {
   return batch
 }
 
-const seeds = seedRange(Number(process.env.REEFKV_SEEDS ?? 4))
+const seeds = seedRange(Number(process.env.REEFKV_SEEDS ?? 4), { fixed: 1 })
 
 test.each(seeds)("random writes, splits of regions, kills and rollbacks raise no alarm, seed %d", (seed) =>
   run(function* (root) {

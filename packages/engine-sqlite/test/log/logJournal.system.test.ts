@@ -17,6 +17,7 @@ import {
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit, Scope } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { LogSync } from "../../src/journal/LogSync.ts"
 import { RaftFile } from "../../src/log/RaftFile.ts"
 import { makeSqliteRaftLog } from "../../src/store/store.ts"
@@ -124,7 +125,7 @@ test("after a crash at any time the log has all appends", async () => {
         })
       )
     ),
-    { numRuns: 60 }
+    { numRuns: ciOrHunt(15, 60) }
   )
 }, 120_000)
 

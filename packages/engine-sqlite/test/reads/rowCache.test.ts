@@ -4,6 +4,7 @@ import type { ColumnFamily, KeyRange, ReadView, WriteOp } from "@reefkv/engine"
 import { batchOf, hex, NaiveState, runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
 import { newPath } from "../temporary.ts"
 
@@ -55,6 +56,6 @@ test("gets and first rows after random writes agree with a sorted array", async 
         })
       )
     ),
-    { numRuns: 25 }
+    { numRuns: ciOrHunt(7, 25) }
   )
 })

@@ -8,6 +8,7 @@ import { bytes, dumpView, hex, NaiveState, runScoped } from "@reefkv/engine/test
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { Journal, readJournal } from "../../src/journal/Journal.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
@@ -70,7 +71,7 @@ test("a state of a memtable agrees with a sorted array, also while writes follow
       twin.apply(later)
       compare(table.families.default)
     }),
-    { numRuns: 60 }
+    { numRuns: ciOrHunt(15, 60) }
   )
 })
 

@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { hashOf } from "../../src/cache/hashOf.ts"
 import { newKeysMax, VersionRows, versionsMax } from "../../src/cache/VersionRows.ts"
 
@@ -78,7 +79,7 @@ test("the count of bytes stays exact, so that the cache neither outgrows its lim
         expect(bytes).toBeLessThan(bytesMax + 600)
       }
     }),
-    { numRuns: 30 }
+    { numRuns: ciOrHunt(8, 30) }
   )
 })
 

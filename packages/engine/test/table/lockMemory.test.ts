@@ -1,6 +1,7 @@
 /** A lock that is written and deleted in the same memtable never reaches the files. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { LayeredView } from "../../src/table/LayeredView.ts"
 import { lockKeysMax } from "../../src/table/lockKeys.ts"
 import { MemTable } from "../../src/table/MemTable.ts"
@@ -140,5 +141,5 @@ test("the latest state and each snapshot agree with a map, through flushes and f
       expect(found.map((value) => value && text(value))).toEqual(some.map((key) => expected.get(key)))
     }
   })
-  await fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: ciOrHunt(8, 30) })
 })

@@ -1,6 +1,7 @@
 /** Compares the tree with a sorted array, with clones made between the changes. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { compareBytes } from "../../src/tree/node.ts"
 import { Tree } from "../../src/tree/Tree.ts"
 
@@ -114,7 +115,7 @@ test("random changes, scans and sums agree with a sorted array; clones do not ch
         expect(tree.get(Uint8Array.of(7, 7, 7, 7))).toBeUndefined()
       }
     ),
-    { numRuns: 300 }
+    { numRuns: ciOrHunt(75, 300) }
   )
 })
 

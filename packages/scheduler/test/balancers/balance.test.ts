@@ -304,7 +304,7 @@ describe("scatter", () => {
 })
 
 test("property: random clusters reach a balanced state in which no checker or scheduler makes a plan", () => {
-  for (const seed of seedRange(20)) {
+  for (const seed of seedRange(20, { fixed: 5 })) {
     let state = seed * 7_919
     const world = new DecisionWorld().stores(1, 2, 3, 4, 5)
     world.nextDouble = () => {

@@ -6,6 +6,7 @@ import { expect, test } from "bun:test"
 import { etcdserverpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import type { EtcdService } from "../../src/etcd/EtcdService.ts"
 import { answerText, EtcdModel, eventTexts, keyText, type ModelOp, requestOp } from "../etcdModel.ts"
 import { bytes, MemoryDisk, run, startScheduler } from "../support.ts"
@@ -150,6 +151,6 @@ test("random commands give the answers of a naive model", async () => {
         })
       )
     ),
-    { numRuns: 100 }
+    { numRuns: ciOrHunt(25, 100) }
   )
 }, 120_000)

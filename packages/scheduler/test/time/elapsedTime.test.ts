@@ -6,6 +6,7 @@ import { composeTimestamp } from "@reefkv/wire"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { makeScheduler } from "../../src/Scheduler.ts"
 import { elapsedOnMachine, MachineTime } from "../../src/time/MachineTime.ts"
@@ -101,7 +102,7 @@ describe("the time of timestamps", () => {
           })
         )
       ),
-      { numRuns: 60 }
+      { numRuns: ciOrHunt(15, 60) }
     )
   })
 

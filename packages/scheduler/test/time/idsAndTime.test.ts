@@ -3,6 +3,7 @@ import { makeMemoryEngine } from "@reefkv/engine-memory"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { makeIdAllocator } from "../../src/records/IdAllocator.ts"
 import { makeCommandLog } from "../../src/records/persist.ts"
 import { logicalEnd, makeTso, type Tso } from "../../src/time/Tso.ts"
@@ -78,7 +79,7 @@ describe("ids", () => {
             })
           )
       ),
-      { numRuns: 100 }
+      { numRuns: ciOrHunt(25, 100) }
     ))
 
   test("ids that were not allocated here are skipped", () =>
@@ -283,7 +284,7 @@ describe("timestamps", () => {
           })
         )
       ),
-      { numRuns: 150 }
+      { numRuns: ciOrHunt(40, 150) }
     )
   })
 })

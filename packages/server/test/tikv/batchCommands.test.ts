@@ -3,6 +3,7 @@ import { GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/rpc"
 import { kvrpcpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Fiber, Queue, Scope } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { bytes, makeStore, openBatch, run, text } from "../support/store.ts"
 
 const { methods } = services.Tikv
@@ -209,7 +210,7 @@ describe("BatchCommands", () => {
                 })
               )
             ),
-            { numRuns: 40 }
+            { numRuns: ciOrHunt(10, 40) }
           )
         )
       })

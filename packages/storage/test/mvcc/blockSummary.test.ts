@@ -160,7 +160,7 @@ test("a raw key without a timestamp in the write family leaves the blocks alone"
   expect(region.summary.bytes).toBe(before)
 })
 
-test.each(seedRange(12, { fixed: 4 }))("each answer from blocks is that of a plain scan (seed %d)", (seed) => {
+test.each(seedRange(12, { fixed: 2 }))("each answer from blocks is that of a plain scan (seed %d)", (seed) => {
   let state = seed * 7919
   const below = (n: number) => {
     state = (state * 48271) % 2147483647

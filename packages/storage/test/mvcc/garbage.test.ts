@@ -4,6 +4,7 @@ import { appendTimestamp, type KeyRange, kvrpcpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../../src/mvcc/MvccReader.ts"
@@ -92,7 +93,7 @@ describe("garbage", () => {
           expect(store.count("default")).toBeLessThanOrEqual(puts.length)
         }
       ),
-      { numRuns: 200 }
+      { numRuns: ciOrHunt(50, 200) }
     )
   })
 

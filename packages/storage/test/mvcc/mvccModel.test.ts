@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { makeTxnWorld } from "../support/txns.ts"
 import { bytes } from "../support/world.ts"
 
@@ -80,6 +81,6 @@ test("reads at any timestamp return what a list of versions returns", async () =
         await w.close()
       }
     ),
-    { numRuns: 150 }
+    { numRuns: ciOrHunt(40, 150) }
   )
 }, 120_000)

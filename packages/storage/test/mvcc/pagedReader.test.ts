@@ -5,6 +5,7 @@ import { MemoryDisk, makeMemoryEngine } from "@reefkv/engine-memory"
 import { appendTimestamp, kvrpcpb } from "@reefkv/wire"
 import { Effect } from "effect"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { defaultStorageConfig } from "../../src/command/StorageConfig.ts"
 import { mvccKey } from "../../src/mvcc/MvccKey.ts"
 import { MvccReader } from "../../src/mvcc/MvccReader.ts"
@@ -62,7 +63,7 @@ test("pages give the versions that seeks give, for keys in any order, absent and
       expect(readAll(readerOfKeys(view, keys), keys, ts)).toEqual(readAll(new MvccReader(view), keys, ts))
     }
   )
-  await fc.assert(property, { numRuns: 100 })
+  await fc.assert(property, { numRuns: ciOrHunt(25, 100) })
 })
 
 const costOf = (step) => {

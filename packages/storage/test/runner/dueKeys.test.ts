@@ -150,7 +150,7 @@ test("a written region is searched as a whole after a day, which finds a version
     expect(keysIn(store.engine).length).toBe(500)
   }))
 
-test.each(seedRange(6))("GC leaves what a search of everything leaves, with seed %d", (seed) =>
+test.each(seedRange(6, { fixed: 2 }))("GC leaves what a search of everything leaves, with seed %d", (seed) =>
   run(function* () {
     let state = seed * 7_919
     const below = (bound) => {

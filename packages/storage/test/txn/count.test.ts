@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { countRowsMax, rowsPerLock } from "../../src/mvcc/KeyCount.ts"
 import { kvScan } from "../../src/txn/scan.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
@@ -47,7 +48,7 @@ test("a count agrees with a scan at each timestamp, in both directions and with 
       }
     }
   })
-  await fc.assert(property, { numRuns: 30 })
+  await fc.assert(property, { numRuns: ciOrHunt(8, 30) })
 })
 
 test("a count reads no long value, and a scan reads many with one call", async () => {

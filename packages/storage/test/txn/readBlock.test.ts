@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from "bun:test"
 import { backuppb, decodeItems, encodeMemcomparable, kvrpcpb } from "@reefkv/wire"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { readBlock } from "../../src/backup/readBlock.ts"
 import { rawDeleteRange } from "../../src/raw/deleteRange.ts"
 import { rawPut } from "../../src/raw/put.ts"
@@ -205,7 +206,7 @@ test("for random histories, a backup with the changes since is equal to a later 
       expect([...after.items].map(([key, value]) => `${key}=${value}`)).toEqual([...scanned])
       await world.close()
     }),
-    { numRuns: 25 }
+    { numRuns: ciOrHunt(7, 25) }
   )
 })
 

@@ -1,6 +1,7 @@
 /** Random bytes decode to a value or throw WireError. A decoded value is equal after encoding and decoding it again. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { WireError } from "../../src/codec/WireError.ts"
 import { codecs } from "../../src/generated/registry.ts"
@@ -47,7 +48,7 @@ const fieldLike = fc
 
 test("random bytes", async () => {
   await fc.assert(fc.property(anyCodec, fc.oneof(fc.uint8Array({ maxLength: 64 }), fieldLike), checkTotal), {
-    numRuns: 6000
+    numRuns: ciOrHunt(1_500, 6000)
   })
 })
 
@@ -79,7 +80,7 @@ test("valid messages with bytes changed", async () => {
       for (const [at, value] of changes) bytes[at % bytes.length] = value
       checkTotal(codec, bytes)
     }),
-    { numRuns: 1500 }
+    { numRuns: ciOrHunt(375, 1500) }
   )
 })
 

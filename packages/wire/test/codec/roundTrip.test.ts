@@ -1,11 +1,12 @@
 /** Compares every message with protobufjs: both write the same bytes and read the same values. */
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { type Codec, decode, encode } from "../../src/codec/Codec.ts"
 import { codecs } from "../../src/generated/registry.ts"
 import { arbitraryOf, decodeByTwin, encodeByTwin, hasMaps, normalOfOurs, types } from "../twin.ts"
 
-const RUNS = 12
+const RUNS = ciOrHunt(3, 12)
 
 test("the registry has exactly the messages of the .proto files", () => {
   expect(codecs.map((codec) => codec.name).sort()).toEqual([...types.keys()].sort())

@@ -1,6 +1,7 @@
 /** The forms of keys: known examples, order, and rejection of invalid bytes. */
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { WireError } from "../../src/codec/WireError.ts"
 import {
   compareBytes,
@@ -104,7 +105,7 @@ describe("memcomparable", () => {
           expect(isMemcomparable(input)).toBe(false)
         }
       }),
-      { numRuns: 2000 }
+      { numRuns: ciOrHunt(500, 2000) }
     )
   })
 

@@ -1,6 +1,7 @@
 /** An encoded list of pairs is the same on the wire, and for its readers, as an array of pairs. */
 import { expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { decode, encode } from "../../src/codec/Codec.ts"
 import { encodedListOf, withEncodedList } from "../../src/codec/EncodedList.ts"
 import { WireError } from "../../src/codec/WireError.ts"
@@ -83,7 +84,7 @@ test("a damaged page fails to decode exactly when a list of objects does", async
       if (typeof expected === "string") expect(reply).toBe(expected)
       else expect((reply as kvrpcpb.RawScanResponse).kvs).toEqual(expected)
     }),
-    { ...runs, numRuns: 500 }
+    { ...runs, numRuns: ciOrHunt(125, 500) }
   )
 })
 
@@ -137,7 +138,7 @@ test("decodedLength accepts the same keys as decodeMemcomparable", async () => {
         )
       }
     ),
-    { ...runs, numRuns: 500 }
+    { ...runs, numRuns: ciOrHunt(125, 500) }
   )
 })
 

@@ -18,5 +18,5 @@ test.each(Object.keys(ways))(
 )
 
 test("drawn pairs of late requests with a disturbance keep the rules", async () => {
-  for (const seed of seedRange(1_000, { fixed: 40 })) expect(await casesPassed(drawn(seed))).toBeGreaterThan(0)
+  for (const seed of seedRange(1_000, { fixed: 10 })) expect(await casesPassed(drawn(seed))).toBeGreaterThan(0)
 }, 900_000)

@@ -80,7 +80,7 @@ describe.each([2 * hour, -2 * hour, 20_000])("a clock that is wrong by %d ms", (
   })
 
   test("does not count after all members have restarted", () => {
-    for (const seed of seedRange(4)) {
+    for (const seed of seedRange(4, { fixed: 1 })) {
       const group = started(seed)
       expectRightTime(group)
       for (const name of three) group.kill(name)

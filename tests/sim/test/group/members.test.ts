@@ -55,7 +55,7 @@ test("no group is founded until all initial members answer", () => {
 })
 
 test("a new group has a leader without an election timeout", () => {
-  for (const seed of seedRange(5)) {
+  for (const seed of seedRange(5, { fixed: 2 })) {
     const group = new Group(seed)
     const startedMs = group.world.nowMs
     for (const name of abc) group.start(name, abc)
@@ -65,7 +65,7 @@ test("a new group has a leader without an election timeout", () => {
 })
 
 test("a kill or a wipe at any moment of the founding leaves one cluster", () => {
-  for (const seed of seedRange(12)) {
+  for (const seed of seedRange(12, { fixed: 4 })) {
     const group = new Group(seed)
     for (const name of abc) group.start(name, abc)
     group.wait(group.rng.between(0, 330))

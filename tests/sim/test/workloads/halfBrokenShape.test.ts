@@ -1,6 +1,7 @@
 /** Changes of the cluster's shape while one machine is half broken. */
 import { expect, test } from "bun:test"
 import { Effect } from "effect"
+import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { machineFaults } from "../../src/workloads/health/faults.ts"
 import { Load } from "../../src/workloads/health/Load.ts"
@@ -49,7 +50,7 @@ test("a healthy node is not removed while the disk of another one hangs", () => 
   expect(refusal).toContain("silent, hung or cut off")
 })
 
-test.each([0, 1])("the seat of a dead node goes to the standby that is not slow (%d)", (which) => {
+test.each(ciOrHunt([0], [0, 1]))("the seat of a dead node goes to the standby that is not slow (%d)", (which) => {
   const hasSeats = withNodes(5, (run, machines) => {
     const standbys = machines.all.filter((one) => machines.seatOf(one) === undefined)
     const [slow, sound] = [standbys[which], standbys[1 - which]]

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { makeKv } from "@reefkv/client"
 import { startsWith } from "@reefkv/wire"
 import { z } from "zod"
+import { isHunt } from "../../../../../scripts/sample.ts"
 import { isOnTikv, notOnTikv } from "../../../../../tests/product/tikv/target.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { caseOf } from "../../../../client/test/tikv/batched.ts"
@@ -315,7 +316,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
         expect(await live.after(() => world.clock.pause(600))).toBe(100)
       })
 
-      for (const rows of [100, 2 * readsMax]) {
+      for (const rows of kind === "an older store" && !isHunt ? [100] : [100, 2 * readsMax]) {
         test(`of ${rows / 2} entries of an index notices a TTL that a row gets`, async () => {
           await insert(ids(100, rows))
           await using live = follow((table) => table.by("status", "paid").count())

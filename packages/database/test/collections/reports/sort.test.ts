@@ -1,6 +1,7 @@
 /** The option `sort`. The judge compares its answers with SQLite's. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../../scripts/sample.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type LiveTable, unchecked } from "../../../../reefkv/src/index.ts"
 import { cursorOf } from "../../../src/collections/keys/cursors.ts"
@@ -55,7 +56,7 @@ describe("order", () => {
         expect(await paged((cursor) => mixed.list({ sort: ["v"], limit: 1, cursor }))).toEqual(expected)
         expect(await mixed.list({ sort: [({ v }) => v] }).keys()).toEqual(expected)
       }),
-      { numRuns: 25 }
+      { numRuns: ciOrHunt(7, 25) }
     )
   })
 

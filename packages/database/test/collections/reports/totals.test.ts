@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
+import { ciOrHunt } from "../../../../../scripts/sample.ts"
 import { checkReports } from "../../../../../tests/product/checkReports.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, migration, unchecked } from "../../../../reefkv/src/index.ts"
@@ -108,7 +109,7 @@ test("fields that are decoded alone have the values of an iteration", async () =
         }
       }
     }),
-    { numRuns: 15 }
+    { numRuns: ciOrHunt(5, 15) }
   )
 })
 

@@ -6,6 +6,7 @@ import { Schema, SchemaGetter } from "effect"
 import * as fc from "fast-check"
 import * as v from "valibot"
 import { z } from "zod"
+import { ciOrHunt } from "../../../../../scripts/sample.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { CollectionError, collection, unchecked } from "../../../../reefkv/src/index.ts"
 
@@ -103,7 +104,7 @@ const step = fc.record({
   }),
   before: fc.constantFrom("get", "list", "restart", "other process")
 })
-const programs = await fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { numRuns: 4 })
+const programs = await fc.sample(fc.array(step, { minLength: 40, maxLength: 40 }), { numRuns: ciOrHunt(2, 4) })
 
 /** The outcome of each step, and all rows after it. */
 const historyOf = async (start: () => Process, program: (typeof programs)[number], isDisturbed: boolean) => {

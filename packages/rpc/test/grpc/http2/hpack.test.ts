@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
+import { ciOrHunt } from "../../../../../scripts/sample.ts"
 import { HpackDecoder, HpackError } from "../../../src/grpc/http2/HpackDecoder.ts"
 import { headerBlock } from "../../../src/grpc/http2/headerBlock.ts"
 import { huffmanLengths, staticTable } from "../../../src/grpc/http2/hpackTables.ts"
@@ -173,7 +174,7 @@ describe("rejected", () => {
           expect(error).toBeInstanceOf(HpackError)
         }
       }),
-      { numRuns: 2_000 }
+      { numRuns: ciOrHunt(500, 2_000) }
     )
   })
 })
