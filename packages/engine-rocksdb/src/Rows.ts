@@ -136,6 +136,8 @@ export class Rows {
         disableWAL: true,
         writeBufferSize: writeBufferBytes,
         maxWriteBufferNumber: writeBuffersMax,
+        // Longer values go to blob files, so that compactions do not copy them. Reclaimer.ts frees their space.
+        minBlobSize: 2048,
         // Keep no history of flushed memtables. It serves only to detect conflicts between transactions, and here only
         // one thread writes.
         maxWriteBufferSizeToMaintain: 1,

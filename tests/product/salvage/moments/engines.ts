@@ -10,6 +10,21 @@ export const rocksdb = await import(inCheckout("engine-rocksdb/src/store.ts"))
 const sqliteOptions = await import(inCheckout("engine-sqlite/src/contract/options.ts"))
 const rocksdbOptions = await import(inCheckout("engine-rocksdb/src/options.ts"))
 const { shrinkLimits } = await import(inCheckout("engine-sqlite/src/space/DataReclaimer.ts"))
+const { Rows } = await import(inCheckout("engine-rocksdb/src/Rows.ts"))
+
+/** A compaction that an accident has stopped stays pending. */
+const compactionMsMax = 200
+
+// RocksDB starts a compaction after a flush or when a snapshot is released, and its close cancels that work wherever it
+// is. Let the compaction finish first, so that each run of a task makes the same calls.
+const { close } = Rows.prototype
+Rows.prototype.close = function () {
+  const isRunning = () => this.property("rocksdb.num-running-compactions") > 0
+  const isPending = () => this.property("rocksdb.compaction-pending") > 0
+  this.dropReader()
+  for (let ms = 0; !this.readOnly && ((isPending() && ms < compactionMsMax) || isRunning()); ms++) Bun.sleepSync(1)
+  close.call(this)
+}
 
 const kib = 1024
 const small = { rowCacheBytes: 4 * kib, versionCacheBytes: 64 * kib, syncThread: false }
