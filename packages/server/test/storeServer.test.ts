@@ -205,6 +205,37 @@ describe("one store", () => {
       })
     ))
 
+  // An undefined version is the default, which serves both kinds of keys, and changes the errors of transactions.
+  test.each([
+    ["KvScan", undefined],
+    ["RawScan", undefined],
+    ["KvScan", "V1"],
+    ["RawScan", "V1TTL"]
+  ])("long calls of %s wait for a slot, with the API version %s", (method, apiVersion) =>
+    run(
+      Effect.gen(function* () {
+        const { pd } = yield* startScheduler
+        const storage = { scanSliceEntries: 2, slicedReadsMax: 1 }
+        const { server, channel } = yield* startStore(pd.address, memory(), { apiVersion, storage })
+        const { region, leader } = yield* locate(yield* makeGrpcChannel(pd.address), server.clusterId, bytes("k"))
+        const context = contextOf(region, leader, server.clusterId)
+        const call = (name, fields) =>
+          channel.unary(methods[name], methods[name].request.create({ context, ...fields }))
+        const pairs = Array.from({ length: 200 }, (_, i) => ({ key: bytes(`k${i}`), value: bytes("v") }))
+        if (method === "RawScan") yield* call("RawBatchPut", { pairs: pairs.map((one) => kvrpcpb.KvPair.create(one)) })
+        else {
+          const mutations = pairs.map((one) => kvrpcpb.Mutation.create(one))
+          yield* call("KvPrewrite", { mutations, primaryLock: pairs[0].key, startVersion: 1n, lockTtl: 3_000 })
+          yield* call("KvCommit", { keys: pairs.map(({ key }) => key), startVersion: 1n, commitVersion: 2n })
+        }
+        const scans = Array.from({ length: 5 }, () => call(method, { limit: 1_000, version: 3n }))
+        const replies = yield* Effect.all(scans, { concurrency: "unbounded" })
+        const outcomes = replies.map(({ kvs, pairs = kvs, regionError }) => regionError?.message ?? pairs.length)
+        expect(outcomes).toEqual(Array(5).fill(200))
+      })
+    )
+  )
+
   const directory = mkdtempSync(join(tmpdir(), "reefkv-"))
   afterAll(() => rmSync(directory, { recursive: true }))
   const engines = { memory: memory(), sqlite: engineFactory.layer({ directory }) }

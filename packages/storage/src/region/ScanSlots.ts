@@ -43,8 +43,8 @@ interface Waiter {
 
 export class ScanSlots {
   private readonly max: number
-  /** The one refusal of `take`. `mayWait` tells it from other ServerIsBusy errors by its identity. */
-  private readonly full: errorpb.Error
+  /** The reason with which `take` refuses. `mayWait` compares this text, because an error may be copied on its way. */
+  private readonly fullText: string
   private readonly waiting = new Set<Waiter>()
   /** The woken waiters that have not taken their slot yet. */
   private readonly reserved = new Set<Waiter>()
@@ -52,7 +52,7 @@ export class ScanSlots {
 
   constructor(max: number) {
     this.max = max
-    this.full = regionError.serverIsBusy(`${max} long scans are under way`)
+    this.fullText = `${max} long scans are under way`
   }
 
   get size(): number {
@@ -63,7 +63,7 @@ export class ScanSlots {
   take(request: object | undefined): errorpb.Error | undefined {
     const own = [...this.reserved].find((waiter) => waiter.request === request)
     if (own !== undefined) this.reserved.delete(own)
-    else if (this.isFull()) return this.full
+    else if (this.isFull()) return regionError.serverIsBusy(this.fullText)
     this.taken++
     return undefined
   }
@@ -75,7 +75,7 @@ export class ScanSlots {
 
   /** True if `error` is a refusal of `take`, and the scan may wait instead. */
   mayWait(error: errorpb.Error | undefined, caller: ScanCaller): boolean {
-    if (error !== this.full) return false
+    if (error?.serverIsBusy?.reason !== this.fullText) return false
     return !caller.isCancelled && caller.waitsLeft > 0 && this.waiting.size < scanWaitersMax
   }
 
