@@ -126,6 +126,7 @@ const folderRules = [
     ["consuming"]
   ]),
   ...folders("schemas", "packages/database/src/schemas", [
+    ["tree"],
     ["libraries"],
     ["structure"],
     ["values"],

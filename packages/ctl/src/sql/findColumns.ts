@@ -3,7 +3,7 @@
  * read.
  */
 import { setImmediate } from "node:timers/promises"
-import { type AnyCollection, type Database, inputOutlineOf, isFields, readShape, unchecked } from "@reefkv/database"
+import { type AnyCollection, type Database, isFields, knownTreeOf, readShape, unchecked } from "@reefkv/database"
 import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql"
 
 /** Half of SQLite's limit of 2,000 columns, because that limit also applies to the result of a join. */
@@ -70,8 +70,8 @@ const tableWith = (collection: AnyCollection, types: Types): SqlTable => ({
 })
 
 const mayBeLoose = ({ schema }: AnyCollection): boolean =>
-  inputOutlineOf(schema)?.().some((one) =>
-    one.type === "object" ? one.isLoose || one.rest || one.hasTransform : one.type !== "literal"
+  knownTreeOf(schema)?.inputs.some((one) =>
+    one.type === "object" ? one.isLoose || one.rest || one.hasTransform : !one.isLiteral
   ) ?? true
 
 /** Adds columns for the undeclared fields that a loose schema allows. */

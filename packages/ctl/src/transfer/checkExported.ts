@@ -10,11 +10,11 @@ import {
   copyOf,
   elementIn,
   fieldIn,
-  inputOutlineOf,
   isEqual,
   isFields,
-  type Outline,
+  knownTreeOf,
   pathOf,
+  type SchemaNode,
   shown,
   shownPath
 } from "@reefkv/database"
@@ -27,14 +27,14 @@ import { type Misfit, misfitsOf, type Path, untidyTexts } from "./misfits.ts"
  * True if the schema describes the stored part at the path. False if it describes only the input from which a transform
  * made that part.
  */
-const describes = (outline: Outline, [name, ...rest]: Path): boolean => {
+const describes = (outline: SchemaNode, [name, ...rest]: Path): boolean => {
   if (isConverted(outline)) return false
   // A union or a whole-object check reports an issue at its own path even if a nested part caused it, so no nested part
   // may be converted.
   if (name === undefined) return !hasConvertedPart(outline)
-  const objects = outline().filter((option) => option.type === "object")
+  const objects = outline.inputs.filter((option) => option.type === "object")
   if (objects.length === 0) {
-    const type = outline().find((option) => option.type === "map" || option.type === "set")?.type
+    const type = outline.inputs.find((option) => option.type === "map" || option.type === "set")?.type
     return describes(elementIn(outline, type === "map" || type === "set" ? type : "array", Number(name)), rest)
   }
   const field = fieldIn(objects, String(name))
@@ -52,7 +52,7 @@ export const checkExported = async (
   { schema }: AnyCollection,
   { digests, isEdited, value }: FileRow
 ): Promise<void> => {
-  const outline = inputOutlineOf(schema)
+  const outline = knownTreeOf(schema)
   if (outline === undefined) return
   const edited = isEdited === false ? [] : editedFieldsOf(outline, value, digests)
   // A transform of the whole value can compute any field from an edited one.

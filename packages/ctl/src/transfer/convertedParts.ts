@@ -5,7 +5,7 @@
  * `trim()` was added.
  */
 import { createHash } from "node:crypto"
-import { isFields, type Option, type Outline, variantsOf } from "@reefkv/database"
+import { type Form, isFields, nodesIn, type SchemaNode, variantsOf } from "@reefkv/database"
 import { fieldOf } from "./fieldTypes.ts"
 import { toTagged } from "./taggedJson.ts"
 
@@ -19,29 +19,24 @@ const digestChars = 8
  */
 const misfitMark = "!"
 
-const converts = ({ hasTransform, isTidied }: Option): boolean => hasTransform === true && isTidied !== true
+const converts = ({ hasTransform, isTidied }: Form): boolean => hasTransform === true && isTidied !== true
 
 /**
  * True if a transform produces this part. Trimming a text or changing its case does not count, because the schema still
  * describes the result.
  */
-export const isConverted = (outline: Outline): boolean => outline().some(converts)
+export const isConverted = (outline: SchemaNode): boolean => outline.inputs.some(converts)
 
-export const hasConvertedPart = (outline: Outline, seen = new Set<Outline>()): boolean => {
+export const hasConvertedPart = (outline: SchemaNode, seen = new Set<SchemaNode>()): boolean => {
   if (seen.has(outline)) return false
   seen.add(outline)
-  return outline().some(
-    (option) =>
-      converts(option) ||
-      [
-        ...(option.type === "object" ? option.fields.values() : option.type === "array" ? option.first : []),
-        ...("rest" in option && option.rest !== undefined ? [option.rest] : [])
-      ].some((part) => seen.size > partsMax || hasConvertedPart(part, seen))
+  return outline.inputs.some(
+    (option) => converts(option) || nodesIn(option).some((part) => seen.size > partsMax || hasConvertedPart(part, seen))
   )
 }
 
 /** True if a transform produced the field or a part of it. An undefined `name` means the whole value. */
-export const isConvertedField = (outline: Outline, name: string | undefined): boolean => {
+export const isConvertedField = (outline: SchemaNode, name: string | undefined): boolean => {
   const part = name === undefined ? outline : fieldOf(outline, name)
   return isConverted(outline) || (part !== undefined && hasConvertedPart(part))
 }
@@ -50,7 +45,7 @@ export const isConvertedField = (outline: Outline, name: string | undefined): bo
  * Returns the value's fields, plus the schema's fields that the value lacks. A value that is not an object counts as
  * one field with an empty name.
  */
-export const fieldsOf = (outline: Outline, value: unknown): Map<string, unknown> => {
+export const fieldsOf = (outline: SchemaNode, value: unknown): Map<string, unknown> => {
   if (!isFields(value)) return new Map([["", value]])
   const fields = new Map(Object.entries(value))
   const [first, ...others] = variantsOf(outline, value)
@@ -68,7 +63,11 @@ export const digestOfJson = (json: unknown): string =>
 
 export const digestOf = (part: unknown): string => digestOfJson(toTagged(part))
 
-export const digestsOf = (outline: Outline, value: unknown, misfits: ReadonlyArray<string>): Record<string, string> =>
+export const digestsOf = (
+  outline: SchemaNode,
+  value: unknown,
+  misfits: ReadonlyArray<string>
+): Record<string, string> =>
   Object.fromEntries(
     [...fieldsOf(outline, value)]
       .filter(([name]) => !isFields(value) || misfits.includes(name) || isConvertedField(outline, name))
@@ -82,7 +81,7 @@ export const wasMisfit = (digests: unknown, name: string): boolean =>
   isFields(digests) && String(digests[name]).endsWith(misfitMark)
 
 /** Returns the fields that differ from their digests. Returns an empty list if the row has no digests. */
-export const editedFieldsOf = (outline: Outline, value: unknown, digests: unknown): ReadonlyArray<string> => {
+export const editedFieldsOf = (outline: SchemaNode, value: unknown, digests: unknown): ReadonlyArray<string> => {
   if (!isFields(digests)) return []
   const fields = fieldsOf(outline, value)
   return [...new Set([...Object.keys(digests), ...fields.keys()])].filter((name) =>

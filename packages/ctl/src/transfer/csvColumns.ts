@@ -3,16 +3,7 @@
  * are not considered.
  */
 
-import {
-  anything,
-  type Outline,
-  outputOfField,
-  outputPartOf,
-  partOf,
-  pathOf,
-  type Schema,
-  shown
-} from "@reefkv/database"
+import { anything, exactFormOf, pathOf, type Schema, type SchemaNode, shown, treeOf } from "@reefkv/database"
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
@@ -23,7 +14,7 @@ export interface ValueColumn {
   readonly at: number
   /** Undefined if the column holds the whole value. */
   readonly field: string | undefined
-  readonly outline: Outline
+  readonly outline: SchemaNode
   /** Undefined if the type is unknown. An unknown type is an error only if a cell of the column has text. */
   readonly type: CellType | undefined
   /** The type was given with `--type`. */
@@ -136,30 +127,29 @@ export const columnsOf = async (
   return { names, textOf, values, key: undefined }
 }
 
-export const fieldsIn = (outline: Outline): ReadonlyArray<string> => [
-  ...new Set(outline().flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
+export const fieldsIn = (outline: SchemaNode): ReadonlyArray<string> => [
+  ...new Set(outline.inputs.flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
 ]
 
 /**
  * Returns the schema's spelling of a column name, so `Email` becomes `email`. The name is kept if the schema accepts it
  * as it is, or if several fields match.
  */
-const inSchemasCase = (name: string, outline: Outline): string => {
+const inSchemasCase = (name: string, outline: SchemaNode): string => {
   if (fieldOf(outline, name) !== undefined) return name
   const [field = name, other] = fieldsIn(outline).filter((one) => one.toLowerCase() === name.toLowerCase())
   return other === undefined ? field : name
 }
 
 /** True if a valid value can lack the field, as with a record or a union in which only some variants have it. */
-const mayLack = (outline: Outline, field: string): boolean =>
-  outline().some((option) => option.type === "object" && !option.fields.has(field))
+const mayLack = (outline: SchemaNode, field: string): boolean =>
+  outline.inputs.some((option) => option.type === "object" && !option.fields.has(field))
 
-const isAnything = (outline: Outline): boolean =>
-  outline().some((option) => option.type === "any" && option.isDate !== true)
+const isAnything = (outline: SchemaNode): boolean => outline.inputs.some(({ type }) => type === "unknown")
 
-const isUnlisted = (outline: Outline, field: string): boolean => !fieldsIn(outline).includes(field)
+const isUnlisted = (outline: SchemaNode, field: string): boolean => !fieldsIn(outline).includes(field)
 
-const unknownColumn = (name: string, outline: Outline): BadInput => {
+const unknownColumn = (name: string, outline: SchemaNode): BadInput => {
   const fields = fieldsIn(outline)
   const known = fields.length === 0 ? "" : `; the schema has ${fields.join(", ")}`
   return new BadInput(
@@ -168,8 +158,11 @@ const unknownColumn = (name: string, outline: Outline): BadInput => {
 }
 
 /** True if the field's transform keeps the type of its input, as zod's `overwrite` does. */
-const keepsType = (schema: Schema | undefined, field: string | undefined): boolean =>
-  outputOfField(outputPartOf(schema && partOf(schema)), field)?.output === "ordered"
+const keepsType = (schema: Schema | undefined, field: string | undefined): boolean => {
+  const node = field === undefined ? undefined : exactFormOf(schema && treeOf(schema))?.fields.get(field)?.node
+  const form = exactFormOf(node)
+  return form !== undefined && form.type !== "object" && form.rest === undefined
+}
 
 /**
  * Finds the required fields by validating an empty object, because the outlines of arktype and Effect do not show which

@@ -4,12 +4,14 @@ import {
   type AnyCollection,
   anything,
   elementIn,
+  type Form,
   fieldIn,
-  inputOutlineOf,
+  isAny,
   isFields,
+  isSimple,
+  knownTreeOf,
   memoized,
-  type Option,
-  type Outline,
+  type SchemaNode,
   shownPath,
   variantsOf
 } from "@reefkv/database"
@@ -19,37 +21,32 @@ import type { CellType } from "./options.ts"
 import { LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
 
-export const outlineIn = (definition: AnyCollection | undefined): Outline =>
-  (definition && inputOutlineOf(definition.schema)) ?? anything
+export const outlineIn = (definition: AnyCollection | undefined): SchemaNode =>
+  (definition && knownTreeOf(definition.schema)) ?? anything
 
 /**
  * Returns the outline of a field. Returns undefined if the schema has a closed list of fields that does not include
  * `name`.
  */
-export const fieldOf = (outline: Outline, name: string): Outline | undefined => {
-  const objects = outline().filter((option) => option.type === "object")
+export const fieldOf = (outline: SchemaNode, name: string): SchemaNode | undefined => {
+  const objects = outline.inputs.filter((option) => option.type === "object")
   const isOpen = objects.length === 0 || objects.some(({ isLoose }) => isLoose)
   return fieldIn(objects, name) ?? (isOpen ? anything : undefined)
 }
 
-export const allows = (outline: Outline, value: null | undefined): boolean =>
-  outline().some((option) => option.type === "literal" && option.value === value)
+export const allows = (outline: SchemaNode, value: null | undefined): boolean =>
+  outline.inputs.some((option) => option.isLiteral && option.literal === value)
 
-const typeOf = (option: Option): CellType | "unknown" => {
-  if (option.type === "any") return option.isDate ? "date" : "unknown"
-  if (option.type !== "literal" && option.type !== "primitive") return "json"
-  const type = typeof (option.type === "literal" ? option.value : option.samples[0])
-  return type === "string" || type === "number" || type === "boolean" || type === "bigint" ? type : "unknown"
+const typeOf = (input: Form): CellType | "unknown" => {
+  const { type } = input
+  if (type === "string" || type === "number" || type === "boolean" || type === "bigint" || type === "date") return type
+  return isAny(input) || isSimple(input) ? "unknown" : "json"
 }
 
 /** Returns the types that the outline allows, ignoring null and undefined. */
 export const typesOf = memoized(
-  (outline: Outline): ReadonlyArray<CellType | "unknown"> => [
-    ...new Set(
-      outline()
-        .filter((option) => option.type !== "literal" || (option.value ?? null) !== null)
-        .map(typeOf)
-    )
+  (outline: SchemaNode): ReadonlyArray<CellType | "unknown"> => [
+    ...new Set(outline.inputs.filter(({ type }) => type !== "null" && type !== "undefined").map(typeOf))
   ]
 )
 
@@ -57,7 +54,7 @@ export const typesOf = memoized(
  * Returns the cell type for an outline, or undefined if it is ambiguous. A union of numbers, booleans and containers is
  * read as JSON, which tells them apart. A union of text and any other type is ambiguous.
  */
-export const typeIn = (outline: Outline): CellType | undefined => {
+export const typeIn = (outline: SchemaNode): CellType | undefined => {
   const [first, ...others] = typesOf(outline)
   if (first === "unknown" || others.includes("unknown")) return undefined
   return others.length === 0 ? first : first === "string" || others.includes("string") ? undefined : "json"
@@ -75,13 +72,13 @@ export interface JsonStyle {
 /** Converts JSON from other programs to the dates, bigints, sets and maps that the schema expects. */
 export const typedJson = (
   json: unknown,
-  outline: Outline,
+  outline: SchemaNode,
   style: JsonStyle,
   path: ReadonlyArray<unknown> = []
 ): unknown => {
   const types = typesOf(outline)
   const only = types.length === 1 ? types[0] : undefined
-  const has = (type: Option["type"]) => outline().some((option) => option.type === type)
+  const has = (type: Form["type"]) => outline.inputs.some((option) => option.type === type)
   try {
     if (json instanceof LongInteger) return types.includes("bigint") ? BigInt(json.digits) : json.toNumber()
     if (only === "date" && typeof json === "string") return timeOf(json, style.timeZone)

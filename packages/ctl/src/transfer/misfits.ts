@@ -3,7 +3,7 @@
  * the program's transforms.
  */
 
-import { copyOf, elementIn, fieldIn, isFields, memoized, type Outline, variantsOf } from "@reefkv/database"
+import { copyOf, elementIn, fieldIn, isFields, memoized, type SchemaNode, variantsOf } from "@reefkv/database"
 import { fieldsOf, hasConvertedPart, isConverted } from "./convertedParts.ts"
 import { allows } from "./fieldTypes.ts"
 
@@ -30,7 +30,7 @@ export function* untidyTexts(given: unknown, output: unknown, path: Path = []): 
   }
 }
 
-const childrenOf = (outline: Outline, value: unknown): Array<readonly [string, Outline | undefined, unknown]> => {
+const childrenOf = (outline: SchemaNode, value: unknown): Array<readonly [string, SchemaNode | undefined, unknown]> => {
   if (Array.isArray(value)) return value.map((child, at) => [String(at), elementIn(outline, "array", at), child])
   if (!isFields(value)) return []
   const variants = variantsOf(outline, value)
@@ -41,11 +41,11 @@ const childrenOf = (outline: Outline, value: unknown): Array<readonly [string, O
  * Validates one part with its own schema. Only zod and valibot can validate a part alone; in the other libraries, a
  * trimmed text counts as converted.
  */
-const misfitsInRun = async (outline: Outline, value: unknown, path: Path): Promise<Array<Misfit>> => {
+const misfitsInRun = async (outline: SchemaNode, value: unknown, path: Path): Promise<Array<Misfit>> => {
   let found: Array<Misfit> = []
   if (value === undefined && allows(outline, undefined)) return []
   // Several variants of a union can have the field, and one that fits is enough.
-  for (const schema of new Set(outline().map(({ part }) => part?.schema))) {
+  for (const schema of new Set(outline.inputs.map((input) => input.schema))) {
     if (schema === undefined) return []
     try {
       const result = await schema["~standard"].validate(copyOf(value))
@@ -59,9 +59,9 @@ const misfitsInRun = async (outline: Outline, value: unknown, path: Path): Promi
   return found
 }
 
-const isPlain = memoized((outline: Outline) => !hasConvertedPart(outline))
+const isPlain = memoized((outline: SchemaNode) => !hasConvertedPart(outline))
 
-export const misfitsOf = async (outline: Outline, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
+export const misfitsOf = async (outline: SchemaNode, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
   if (isConverted(outline)) return []
   if (isPlain(outline)) {
     const whole = await misfitsInRun(outline, value, path)

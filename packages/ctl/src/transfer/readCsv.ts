@@ -1,6 +1,6 @@
 /** Reads the rows of a CSV file. A row with a `$version` comes from an export; any other row is new input. */
 
-import { anything, fieldOf, isFields, type KeyPart, type Outline, shown } from "@reefkv/database"
+import { anything, fieldOf, isFields, type KeyPart, type SchemaNode, shown } from "@reefkv/database"
 import { cellDateOf } from "./cellDate.ts"
 import { wasExportedAs } from "./convertedParts.ts"
 import { type Columns, columnsOf, type ValueColumn } from "./csvColumns.ts"
@@ -149,7 +149,7 @@ const rowOf = (
   }
   const { decimal, timeZone } = options
   const style = { decimal, mayGroupByPoints: record.delimiter !== "," }
-  const converted = (given: string, type: CellType, outline: Outline): unknown => {
+  const converted = (given: string, type: CellType, outline: SchemaNode): unknown => {
     const text = type === "string" ? given : given.trim()
     switch (type) {
       case "string":

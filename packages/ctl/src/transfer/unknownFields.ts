@@ -11,10 +11,10 @@ import {
   copyOf,
   elementIn,
   fieldIn,
-  inputOutlineOf,
   isFields,
   isUnchecked,
-  type Outline,
+  knownTreeOf,
+  type SchemaNode,
   shown,
   shownPath,
   variantsOf
@@ -38,11 +38,11 @@ const elementTypeOf = (value: unknown) =>
 const elementsOf = (value: unknown): ReadonlyArray<unknown> =>
   Array.isArray(value) ? value : value instanceof Set || value instanceof Map ? [...value.values()] : []
 
-const knownIn = (variants: Variants, name: string): Outline | undefined =>
+const knownIn = (variants: Variants, name: string): SchemaNode | undefined =>
   fieldIn(variants, name) ?? (variants.some(({ isLoose }) => isLoose) ? anything : undefined)
 
 /** Returns the first part of `given` that `output` lacks. Skips the input of transforms, which may rename fields. */
-const lostIn = (outline: Outline, given: unknown, output: unknown, path: Path): Path | undefined => {
+const lostIn = (outline: SchemaNode, given: unknown, output: unknown, path: Path): Path | undefined => {
   if (isConverted(outline)) return undefined
   if (isFields(given) && isFields(output)) {
     const variants = variantsOf(outline, given)
@@ -66,7 +66,7 @@ const lostIn = (outline: Outline, given: unknown, output: unknown, path: Path): 
 
 export class UnknownFields {
   private readonly schema: AnyCollection["schema"]
-  private readonly outline: Outline | undefined
+  private readonly outline: SchemaNode | undefined
   private readonly ignoreUnknown: boolean
   /** The fields of `--key-fields`. They are not lost, because the key holds them. */
   private readonly keyFields: ReadonlyArray<string>
@@ -79,7 +79,7 @@ export class UnknownFields {
     const field = generate && definition.keyFields?.at(-1)
     this.generated = field === undefined ? undefined : { field, sample: generate === "serial" ? 1 : sampleUuid }
     this.schema = schema
-    this.outline = isUnchecked(schema) ? anything : inputOutlineOf(schema)
+    this.outline = isUnchecked(schema) ? anything : knownTreeOf(schema)
     this.ignoreUnknown = ignoreUnknown
     this.keyFields = keyFields
   }
@@ -95,22 +95,20 @@ export class UnknownFields {
     return this.isUndecided && !this.ignoreUnknown ? this.compare(value) : undefined
   }
 
-  private visit(outline: Outline, value: unknown): void {
+  private visit(outline: SchemaNode, value: unknown): void {
     if (typeof value !== "object" || value === null || outline === anything) return
     // A preprocessing function may need the unknown fields, for example to rename them.
-    if (this.ignoreUnknown && outline().some(({ isPreprocessed }) => isPreprocessed)) return
+    if (this.ignoreUnknown && outline.inputs.some(({ isPreprocessed }) => isPreprocessed)) return
     if (isFields(value)) this.visitFields(outline, value)
     else this.visitElements(outline, value)
   }
 
-  private visitElements(outline: Outline, value: object): void {
+  private visitElements(outline: SchemaNode, value: object): void {
     const type = elementTypeOf(value)
     if (type === undefined) return
     const elements = elementsOf(value)
     // Some libraries drop the elements beyond the end of a tuple.
-    this.isUndecided ||= outline().some(
-      (one) => one.type === "array" && one.first.length > 0 && one.first.length < elements.length
-    )
+    this.isUndecided ||= outline.inputs.some((one) => one.items.length > 0 && one.items.length < elements.length)
     for (const [at, part] of elements.entries()) {
       if (typeof part !== "object") continue
       this.path.push(at)
@@ -119,11 +117,11 @@ export class UnknownFields {
     }
   }
 
-  private visitFields(outline: Outline, value: Fields): void {
+  private visitFields(outline: SchemaNode, value: Fields): void {
     const variants = variantsOf(outline, value)
     // Without a variant, the schema keeps the whole object or refuses it.
     if (variants.length === 0) return
-    if (outline().some((one) => one.type === "any" && one.isDate !== true)) {
+    if (outline.inputs.some(({ type }) => type === "unknown")) {
       this.isUndecided = true
       return
     }
@@ -134,14 +132,14 @@ export class UnknownFields {
       if (known !== undefined) this.visit(known, value[name])
       else if (this.ignoreUnknown || this.isKey(this.path)) delete value[name]
       else if (value[name] !== undefined) {
-        const isOfOther = outline().some((one) => one.type === "object" && one.fields.has(name))
+        const isOfOther = outline.inputs.some((one) => one.type === "object" && one.fields.has(name))
         throw refusal(isOfOther ? "this variant of the union has no field" : "the schema has no field", this.path)
       }
       this.path.pop()
     }
     // Even a record drops a field named `__proto__`.
     this.isUndecided ||= variants.length > 1 || names.includes("__proto__")
-    if (variants.length > 1 && !this.ignoreUnknown && !outline().some(({ isSide }) => isSide))
+    if (variants.length > 1 && !this.ignoreUnknown && !outline.inputs.some(({ isSide }) => isSide))
       this.checkOneVariant(variants, names)
   }
 

@@ -12,9 +12,10 @@ import {
   stepsOf
 } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
-import { partOf } from "../../schemas/libraries/libraries.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
-import { outputOfField, outputPartOf } from "../../schemas/structure/parts.ts"
+import { treeOf } from "../../schemas/libraries/treeOf.ts"
+import { exactFormOf } from "../../schemas/structure/parts.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
+import { type Form, isContainerType } from "../../schemas/tree/SchemaNode.ts"
 import { declaredNamesOf } from "../../schemas/validation/declaredNames.ts"
 import { declaredFieldsOf, fieldsOf, type IndexFields, nameOf } from "./indexEntries.ts"
 
@@ -55,7 +56,7 @@ export const checkDeclaredIndexes = (
   const withPaths = indexes.map(nameOf).filter((one) => fieldsOf(one).some((field) => stepsOf(field)?.length !== 1))
   // Check paths now only if the schema lists its fields. Otherwise any string could be the literal name of a field, and
   // the store may already have an index on that field.
-  if (withPaths.length > 0 && outputPartOf(partOf(schema)).output === "object")
+  if (withPaths.length > 0 && exactFormOf(treeOf(schema))?.type === "object")
     checkAddedIndexes({ name, schema }, withPaths)
 }
 
@@ -145,13 +146,13 @@ export const noteProperties = ({ index, schema, unique }: Indexed, value: unknow
  * the schema does not list its fields, names that are not valid paths are left for the first write to check.
  */
 export const checkSearchedIndexes = (definition: Definition, added: ReadonlyArray<string>): void => {
-  const showsFields = outputPartOf(partOf(definition.schema)).output === "object"
+  const showsFields = exactFormOf(treeOf(definition.schema))?.type === "object"
   const isPath = (field: string) => stepsOf(field) !== undefined
   checkAddedIndexes(definition, showsFields ? added : added.filter((name) => fieldsOf(name).every(isPath)))
 }
 
 const isProperty = (schema: Schema, field: string): boolean =>
-  seenProperties.get(schema)?.has(field) === true || outputOfField(outputPartOf(partOf(schema)), field) !== undefined
+  seenProperties.get(schema)?.has(field) === true || exactFormOf(treeOf(schema))?.fields.has(field) === true
 
 const problemOfField = (schema: Schema, field: string): string | undefined => {
   const steps = isProperty(schema, field) ? [field] : stepsOf(field)
@@ -159,43 +160,39 @@ const problemOfField = (schema: Schema, field: string): string | undefined => {
     return 'a path has names with dots between them, and [] after the name of an array, like "address.city" or "items[].sku"'
   }
   if (steps.includes("__proto__")) return "a stored value cannot have a property __proto__"
-  const part = partAt(schema, steps)
-  if (typeof part !== "object") return part
-  if (part.output === "array") return `it is an array; an index on its elements is ${shown(field + eachElement)}`
-  return part.output === "object" ? "it is an object, which has no order; name one of its fields" : undefined
+  const form = formAt(schema, steps)
+  if (typeof form !== "object") return form
+  if (isContainerType(form.type)) return `it is an array; an index on its elements is ${shown(field + eachElement)}`
+  return form.type === "object" ? "it is an object, which has no order; name one of its fields" : undefined
 }
 
 /** Returns why the schema cannot return this field or path, or undefined if it may. */
 export const whyAbsent = (schema: Schema, field: string): string | undefined => {
-  // `partAt` follows only single objects of zod and valibot. The declared names also cover unions and other libraries.
+  // `formAt` follows only single objects of zod and valibot. The declared names also cover unions and other libraries.
   const names = declaredNamesOf(schema)
   const steps = (names?.has(field) || isProperty(schema, field) ? undefined : stepsOf(field)) ?? [field]
   const [top = field] = steps
   if (names?.has(top) === false) return `the schema has no field ${top}; available: ${[...names].join(", ")}`
-  const part = partAt(schema, steps)
-  return typeof part === "string" ? part : undefined
+  const form = formAt(schema, steps)
+  return typeof form === "string" ? form : undefined
 }
 
-/** Returns the part of the schema at a path, the reason why there is none, or undefined if the schema does not tell. */
-const partAt = (schema: Schema, steps: ReadonlyArray<string>): ReturnType<typeof outputPartOf> | string | undefined => {
-  let part = outputPartOf(partOf(schema))
+/** Returns the form at a path, the reason why there is none, or undefined if the schema does not tell. */
+const formAt = (schema: Schema, steps: ReadonlyArray<string>): Form | string | undefined => {
+  let form = exactFormOf(treeOf(schema))
   for (const [at, step] of steps.entries()) {
     // Skip the check if the type is unknown, or if the row is not an object. Such a row can have fields that its schema
     // does not list, such as `length`.
-    if (part.output === undefined || (at === 0 && part.output !== "object")) return undefined
+    if (form === undefined || (at === 0 && form.type !== "object")) return undefined
     const parent = at === 0 ? "the schema" : pathOf(steps, at)
-    if (part.output === "array") {
+    if (isContainerType(form.type)) {
       if (step !== eachElement) return `${parent} is an array; its elements are ${parent}[]`
-      part = outputPartOf((part.element ?? part.rest)?.())
+      form = exactFormOf(form.rest)
     } else if (step === eachElement) return `${parent} is not an array`
-    else if (part.output === "ordered") return `${parent} has no fields`
-    else {
-      const next = outputOfField(part, step)
-      if (next === undefined && (part.others ?? part.rest) !== undefined) return undefined
-      if (next === undefined)
-        return `${parent} has no field ${step}; available: ${part.fields?.map(({ name }) => name).join(", ") || "none"}`
-      part = next
-    }
+    else if (form.type !== "object") return `${parent} has no fields`
+    else if (form.fields.has(step)) form = exactFormOf(form.fields.get(step)?.node)
+    else if (form.isOpen || form.rest !== undefined) return undefined
+    else return `${parent} has no field ${step}; available: ${[...form.fields.keys()].join(", ") || "none"}`
   }
-  return part
+  return form
 }

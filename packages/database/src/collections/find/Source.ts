@@ -3,7 +3,7 @@
  * fields, followed by a list of values or a range for one more field.
  */
 import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "../../format/indexPaths.ts"
-import { memoized } from "../../schemas/libraries/Part.ts"
+import { memoized } from "../../schemas/tree/Schema.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.ts"
 import type { Part } from "../ordering/order.ts"

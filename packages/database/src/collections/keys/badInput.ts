@@ -12,7 +12,7 @@ import { packedKey } from "./rowKeys.ts"
 export const isErrorOf = (collection: string, error: unknown): error is CollectionError =>
   error instanceof CollectionError && error.constructor === CollectionError && error.collection === collection
 
-export const inputAt = (index: number): string => `(at index ${index} of the input)`
+export const nodeAtPath = (index: number): string => `(at index ${index} of the input)`
 
 const withIndex = (
   error: CollectionError,
@@ -29,7 +29,7 @@ const withIndex = (
     ...more
   }
   const { length: start } = new CollectionError(reason, "", details).message
-  return new CollectionError(reason, `${message.slice(start).trimStart()} ${inputAt(index)}`, details)
+  return new CollectionError(reason, `${message.slice(start).trimStart()} ${nodeAtPath(index)}`, details)
 }
 
 /**

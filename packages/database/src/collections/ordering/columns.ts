@@ -6,9 +6,9 @@ import { unpackKey } from "../../format/key.ts"
 import { rowsOf } from "../../format/layout.ts"
 import { type FieldPicker, fieldPickerOf } from "../../format/pickFields.ts"
 import { shown } from "../../format/shown.ts"
-import { partOf as schemaPartOf } from "../../schemas/libraries/libraries.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
+import { treeOf } from "../../schemas/libraries/treeOf.ts"
 import { isUnchecked, mayHaveDefaults } from "../../schemas/structure/parts.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
 import { returned } from "../../schemas/unknownFields/hidden.ts"
 import { requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
@@ -104,7 +104,7 @@ export class ColumnReader {
     this.columns = columns
     this.keyStart = rowsOf(name).length
     this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
-    this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(schemaPartOf(schema))
+    this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(treeOf(schema))
   }
 
   /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */

@@ -1,9 +1,9 @@
 /** The paths that name one value of a row, such as `price.cents`. */
 import { hasElements, stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
-import type { Outputs } from "../../schemas/structure/Output.ts"
-import { statedOutputsOf } from "../../schemas/structure/statedOutputs.ts"
+import { treeOf } from "../../schemas/libraries/treeOf.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
+import type { SchemaNode } from "../../schemas/tree/SchemaNode.ts"
 import { orElse } from "../../schemas/values/compare.ts"
 
 export interface ValuePath {
@@ -18,11 +18,11 @@ export interface ValuePath {
  * turn such an input field into a nested value, so a field of its input counts only if the input also has the field
  * `x`.
  */
-const declares = (outputs: Outputs, path: ValuePath, isInput = false): boolean =>
-  outputs().some((one) =>
+const declares = ({ outputs }: SchemaNode, path: ValuePath, isInput = false): boolean =>
+  outputs.some((one) =>
     one.type === "object"
       ? one.fields.has(path.name) && (!isInput || one.fields.has(path.parent))
-      : one.type === "unknown" && one.input !== undefined && declares(one.input, path, true)
+      : one.type === "unknown" && one.after !== undefined && declares(one.after, path, true)
   )
 
 /**
@@ -33,7 +33,7 @@ export const valuePathOf = (schema: Schema, name: string): ValuePath | undefined
   const steps = name.includes(".") && !hasElements(name) ? stepsOf(name) : undefined
   if (steps === undefined) return undefined
   const path = { name, parent: steps[0] as string, steps }
-  return orElse(() => declares(statedOutputsOf(schema), path), false) ? undefined : path
+  return orElse(() => declares(treeOf(schema), path), false) ? undefined : path
 }
 
 /** Follows the path as an index does, from the value of its top-level field. */

@@ -2,7 +2,7 @@
 import { checkOptions } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
 import { shown } from "../../format/shown.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
 import { type Column, columnOf } from "./columns.ts"
 import { compareParts, type Part } from "./order.ts"
 

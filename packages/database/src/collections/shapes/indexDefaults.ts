@@ -6,13 +6,12 @@
 import type { ConstantDefault, DefaultedField } from "../../format/gaps.ts"
 import { eachElement, pathOf, stepsOf, valuesAt } from "../../format/indexPaths.ts"
 import { copyOf } from "../../format/values.ts"
-import { partOf } from "../../schemas/libraries/libraries.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
+import { knownTreeOf, treeOf } from "../../schemas/libraries/treeOf.ts"
 import { parentFieldsOf, type WithReferences } from "../../schemas/migrations/withStoredParents.ts"
-import { inputOutlineOf } from "../../schemas/structure/inputOutlineOf.ts"
-import { elementIn, fieldIn, hasTransform } from "../../schemas/structure/Outline.ts"
+import { elementIn, fieldIn, hasTransform } from "../../schemas/structure/inputs.ts"
 import { requiresInput } from "../../schemas/structure/requiredInput.ts"
 import { eachValue, isOnPath, type ValueSource, valueSourcesOf } from "../../schemas/structure/valueSources.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
 import { sampleOfDefault } from "../../schemas/validation/generated.ts"
 import { isEqual, orElse } from "../../schemas/values/compare.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
@@ -93,7 +92,7 @@ export const isWithheld = (definition: WithReferences, { field, isDefault }: Fie
  * ignore its gaps. The shape still records such a field, because searches of release 0.12 read all rows otherwise.
  */
 export const isRequiredInput = (schema: Schema, { field, kind }: FieldDefault): boolean =>
-  kind === "transformed" && requiresInput(partOf(schema), stepsOf(field) ?? [field])
+  kind === "transformed" && requiresInput(treeOf(schema), stepsOf(field) ?? [field])
 
 export const defaultedIn = ({ defaulted }: StoredShape, field: string): DefaultedField | undefined =>
   defaulted?.find((one) => one.field === field)
@@ -166,11 +165,11 @@ export const defaultedWith = (
 
 /** Returns whether a transform may compute the field for new rows, although old rows lack it. */
 export const mayBeComputed = (schema: Schema, field: string): boolean => {
-  let outline = inputOutlineOf(schema)
+  let node = knownTreeOf(schema)
   for (const step of stepsOf(field) ?? [field]) {
-    if (outline === undefined || hasTransform(outline)) return outline !== undefined
-    const objects = outline().filter((option) => option.type === "object")
-    outline = step === eachElement ? elementIn(outline, "array") : fieldIn(objects, step)
+    if (node === undefined || hasTransform(node)) return node !== undefined
+    const objects = node.inputs.filter((option) => option.type === "object")
+    node = step === eachElement ? elementIn(node, "array") : fieldIn(objects, step)
   }
   return false
 }

@@ -8,9 +8,9 @@ import { CollectionError, type CollectionErrorDetails } from "../../errors/error
 import { unpackKey } from "../../format/key.ts"
 import { join, type Row } from "../../format/layout.ts"
 import { decodeValue } from "../../format/values.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
+import { knownTreeOf } from "../../schemas/libraries/treeOf.ts"
 import { isFields } from "../../schemas/structure/Fields.ts"
-import { inputOutlineOf } from "../../schemas/structure/inputOutlineOf.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
 import { declaredPartOf, returned } from "../../schemas/unknownFields/hidden.ts"
 import { mayHaveUnknowns } from "../../schemas/unknownFields/quickChecks.ts"
 import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
@@ -93,7 +93,7 @@ const mergeIfUnknowns =
 
 /** An unknown library shows unknown parts only by removing them. If it has not, it need not run again in the write. */
 const hasNestedUnknowns = (schema: Schema, input: unknown, output: unknown): boolean =>
-  input !== undefined && (inputOutlineOf(schema) !== undefined || !isEqual(input, output) || hasReadParts(input))
+  input !== undefined && (knownTreeOf(schema) !== undefined || !isEqual(input, output) || hasReadParts(input))
 
 const noBytes = new Uint8Array()
 

@@ -5,8 +5,8 @@
  */
 import type { AsyncLocalStorage } from "node:async_hooks"
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
-import type { Schema } from "../../schemas/libraries/Part.ts"
 import { isUnchecked } from "../../schemas/structure/parts.ts"
+import type { Schema } from "../../schemas/tree/Schema.ts"
 import { mayHoldStored, writtenOver } from "../../schemas/unknownFields/rewritten.ts"
 import { withoutSurplus } from "../../schemas/validation/declaredNames.ts"
 import { run } from "../../schemas/validation/steps.ts"

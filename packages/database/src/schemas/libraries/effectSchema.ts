@@ -10,7 +10,7 @@
  * Source: `compile` in Effect's `internal/schema/interpreter.ts`, and `getParser` in `SchemaAST.ts`.
  */
 import { Cause, Effect, Exit, SchemaIssue } from "effect"
-import { memoized, type Schema } from "./Part.ts"
+import { memoized, type Schema } from "../tree/Schema.ts"
 import { runEffect } from "./runEffect.ts"
 
 type Parser = (input: unknown) => unknown

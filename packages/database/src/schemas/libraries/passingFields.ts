@@ -1,6 +1,8 @@
 /** Builds variants of an object schema that skip some fields, so that a `patch` is not refused for an untouched field. */
-import { called, invoke, listOf, type Node, nodeAt, partOf } from "./libraries.ts"
-import { andThen, memoized, type Schema } from "./Part.ts"
+
+import { andThen, memoized, type Schema } from "../tree/Schema.ts"
+import { called, invoke, listOf, type Node, nodeAt } from "./reader.ts"
+import { treeOf } from "./treeOf.ts"
 
 type Names = ReadonlySet<unknown>
 
@@ -81,7 +83,7 @@ const effectPassing = (node: Node, names: Names, any: unknown): Node =>
   })
 
 const variantOf = async (schema: Schema, names: Names): Promise<Schema> => {
-  const [node, standard] = [nodeAt(partOf(schema).node), schema["~standard"]]
+  const [node, standard] = [nodeAt(treeOf(schema).form.source), schema["~standard"]]
   if (standard.vendor === "zod") return Object(zodPassing(node, names))
   if (standard.vendor === "arktype") return Object(arktypePassing(node, names))
   if (standard.vendor === "valibot") {

@@ -5,11 +5,11 @@
 
 import { eachElement } from "../../format/indexPaths.ts"
 import { copyOf } from "../../format/values.ts"
-import { partOf } from "../libraries/libraries.ts"
-import { andThen, type Field, type LazyPart, memoized, outputFor, type Part, type Schema } from "../libraries/Part.ts"
+import { treeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { basicTypeOf } from "../structure/Output.ts"
 import { isUnchecked, mayHaveDefaults } from "../structure/parts.ts"
+import { andThen, memoized, outputFor, type Schema } from "../tree/Schema.ts"
+import { basicTypeOf, type Field, type Form, isList, listsFields, type SchemaNode } from "../tree/SchemaNode.ts"
 import { deepCopyOf } from "../values/copies.ts"
 
 /**
@@ -47,26 +47,27 @@ const filled = (schema: Schema, row: unknown, added: Added | undefined, computes
     if (adding instanceof Promise) pending.push(adding)
   }
   /** `isRefused` is true if the schema has refused an enclosing value, as it does if that has a converted field. */
-  const fill = (part: Part, value: unknown, parent: Trail, isRefused: boolean): void => {
-    if (typeof value !== "object" || value === null || !mayHaveDefaults(part)) return
-    const fillRefused = () => (part.isOpaque || part.hasTransform ? undefined : fillParts(part, value, parent, true))
-    if (!runsAsWhole(part)) fillParts(part, value, parent, isRefused)
-    else if (!isIncomplete(part, value, computes, true)) return
-    else if (part.schema !== undefined) add(value, outputFor(part.schema, deepCopyOf(value)), parent, fillRefused)
+  const fill = (node: SchemaNode, value: unknown, parent: Trail, isRefused: boolean): void => {
+    if (typeof value !== "object" || value === null || !mayHaveDefaults(node)) return
+    const { form } = node
+    const fillRefused = () => (form.isOpaque || form.hasTransform ? undefined : fillParts(form, value, parent, true))
+    if (!runsAsWhole(form)) fillParts(form, value, parent, isRefused)
+    else if (!isIncomplete(form, value, computes, true)) return
+    else if (form.schema !== undefined) add(value, outputFor(form.schema, deepCopyOf(value)), parent, fillRefused)
     else if (isRefused) fillRefused()
     else inWholeRow.push(fillRefused)
   }
-  const fillParts = (part: Part, value: object, parent: Trail, isRefused: boolean): void => {
-    for (const inner of part.inner ?? part.input ?? membersFor(part, value)) fill(inner(), value, parent, isRefused)
-    for (const [step, inner, child] of childrenOf(part, value)) fill(inner(), child, { step, parent }, isRefused)
+  const fillParts = (form: Form, value: object, parent: Trail, isRefused: boolean): void => {
+    for (const inner of form.inner ?? form.from ?? membersFor(form, value)) fill(inner, value, parent, isRefused)
+    for (const [step, inner, child] of childrenOf(form, value)) fill(inner, child, { step, parent }, isRefused)
     if (!isFields(value)) return
-    for (const { make, name } of defaultedFieldsOf(part)) {
+    for (const { make, name } of defaultedFieldsOf(form)) {
       if (value[name] !== undefined) continue
       const output = andThen(make?.(), (made) => ({ [name]: made }))
       add(value, output, parent)
     }
   }
-  fill(partOf(schema), row, undefined, false)
+  fill(treeOf(schema), row, undefined, false)
   if (inWholeRow.length > 0) {
     add(row, outputFor(schema, deepCopyOf(row)), undefined, () => {
       for (const fillRefused of inWholeRow) fillRefused()
@@ -77,17 +78,13 @@ const filled = (schema: Schema, row: unknown, added: Added | undefined, computes
 }
 
 /** Returns all sides of an intersection, or the member of a union if no other member can describe the value. */
-const membersFor = ({ isIntersection, members = [] }: Part, value: object): ReadonlyArray<LazyPart> => {
-  if (isIntersection) return members
-  const type = basicTypeOf(value)
-  const possible = members.filter((member) => {
-    const { kind, literals } = member()
-    if (literals !== undefined && member().input === undefined) return false
-    return (
-      !(kind !== type && (requiredKinds.has(kind) || kind === "null" || kind === "undefined")) &&
-      !(isFields(value) && isOtherMember(member(), value))
-    )
-  })
+const membersFor = ({ members = [], type }: Form, value: object): ReadonlyArray<SchemaNode> => {
+  if (type === "intersection") return members
+  const possible = members.filter(
+    ({ form, outputs }) =>
+      outputs.some((one) => one.type === "unknown" || one.type === basicTypeOf(value)) &&
+      !(isFields(value) && isOtherMember(form, value))
+  )
   return possible.length === 1 ? possible : []
 }
 
@@ -96,28 +93,30 @@ type Check = (value: unknown) => boolean
 const always: Check = () => true
 
 export const isCompleteCheckOf = memoized((schema: Schema) =>
-  isUnchecked(schema) ? always : completeCheckOf(partOf(schema))
+  isUnchecked(schema) ? always : completeCheckOf(treeOf(schema))
 )
 
 /**
  * Returns a check that is true if `withDefaults` certainly has nothing to add, as for nearly all rows. The check
  * allocates nothing.
  */
-const completeCheckOf = memoized((part: Part): Check => {
-  if (!mayHaveDefaults(part)) return always
-  const { element, fields = [], inner = [], items, rest } = part
-  if (runsAsWhole(part) || items !== undefined || rest !== undefined) return (value) => typeof value !== "object"
-  const defaulted = defaultedFieldsOf(part)
+const completeCheckOf = memoized((node: SchemaNode): Check => {
+  if (!mayHaveDefaults(node)) return always
+  const { form } = node
+  const { fields, inner = [], isTuple, items, rest } = form
+  if (runsAsWhole(form) || isTuple || items.length > 0 || (rest !== undefined && !isList(form)))
+    return (value) => typeof value !== "object"
+  const defaulted = defaultedFieldsOf(form)
   const innerChecks = inner.map(lazyCheckOf)
-  const fieldChecks = fields.flatMap(({ name, part }) =>
-    mayHaveDefaults(part()) ? [{ name, check: lazyCheckOf(part) }] : []
+  const fieldChecks = [...fields.values()].flatMap(({ name, node }) =>
+    mayHaveDefaults(node) ? [{ name, check: lazyCheckOf(node) }] : []
   )
-  const elementCheck = element === undefined ? always : lazyCheckOf(element)
+  const elementCheck = rest === undefined ? always : lazyCheckOf(rest)
   return (value) => {
     if (typeof value !== "object" || value === null) return true
     for (const check of innerChecks) if (!check(value)) return false
     if (Array.isArray(value)) return value.every(elementCheck)
-    if (fields.length === 0) return true
+    if (fields.size === 0) return true
     for (const { name } of defaulted) if ((value as Fields)[name] === undefined) return false
     for (const { check, name } of fieldChecks) {
       const child = (value as Fields)[name]
@@ -127,94 +126,102 @@ const completeCheckOf = memoized((part: Part): Check => {
   }
 })
 
-/** Returns a check that is prepared on first use, because a part can contain itself. */
-const lazyCheckOf = (part: LazyPart): Check => {
+/** Returns a check that is prepared on first use, because a node can contain itself. */
+const lazyCheckOf = (node: SchemaNode): Check => {
   let check: Check | undefined
   return (value) => {
-    check ??= completeCheckOf(part())
+    check ??= completeCheckOf(node)
     return check(value)
   }
 }
 
 /**
- * Returns whether the part must be run as a whole to get its defaults. Only the library can choose the member of a
+ * Returns whether the form must be run as a whole to get its defaults. Only the library can choose the member of a
  * union, or apply a transform to a default.
  */
-const runsAsWhole = ({ fields, isIndivisible, hasTransform, isOpaque, keys, members }: Part): boolean =>
-  isIndivisible || isOpaque || (hasTransform && fields === undefined) || (members ?? keys) !== undefined
+const runsAsWhole = (form: Form): boolean =>
+  form.isIndivisible ||
+  form.isOpaque ||
+  (form.hasTransform && !listsFields(form)) ||
+  (form.members ?? form.keys) !== undefined
 
-const defaultedFieldsOf = memoized(({ fields = [] }: Part) =>
-  fields.filter(({ make, part }) => make && mayHaveDefaults(part()))
+const defaultedFieldsOf = memoized(({ fields }: Form) =>
+  [...fields.values()].filter(({ make, node }) => make && mayHaveDefaults(node))
 )
 
-/** Returns the objects directly inside a value, each with its part of the schema. */
-const childrenOf = ({ element, fields, items, rest }: Part, value: object) => {
-  const children: Array<readonly [step: string, part: LazyPart, child: object]> = []
-  const add = (step: string, part: LazyPart | undefined, child: unknown): void => {
-    if (part !== undefined && typeof child === "object" && child !== null) children.push([step, part, child])
+/** Returns the objects directly inside a value, each with its node. */
+const childrenOf = ({ fields, items, rest, type }: Form, value: object) => {
+  const children: Array<readonly [step: string, node: SchemaNode, child: object]> = []
+  const add = (step: string, node: SchemaNode | undefined, child: unknown): void => {
+    if (node !== undefined && typeof child === "object" && child !== null) children.push([step, node, child])
   }
   if (Array.isArray(value) || value instanceof Map) {
-    for (const [i, child] of value.entries()) add(eachElement, items?.[i] ?? element ?? rest, child)
-  } else if (isFields(value) && items === undefined) {
-    for (const { name, part } of fields ?? []) add(name, part, value[name])
-    for (const key in rest && value) if (!fields?.some(({ name }) => name === key)) add(key, rest, value[key])
+    for (const [i, child] of value.entries()) add(eachElement, items[i] ?? rest, child)
+  } else if (isFields(value) && type !== "array") {
+    for (const { name, node } of fields.values()) add(name, node, value[name])
+    for (const key in rest && value) if (!fields.has(key)) add(key, rest, value[key])
   }
   return children
 }
 
-const requiredKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "object", "array"])
-const isRequired = ({ isOptional, part }: Field): boolean => isOptional !== true && requiredKinds.has(part().kind)
+const hasField = ({ fields }: Form, isWanted: (field: Field) => unknown): boolean => {
+  for (const field of fields.values()) if (isWanted(field)) return true
+  return false
+}
+
+const requiredTypes = new Set<Form["type"]>(["string", "number", "boolean", "bigint", "date", "object", "array"])
+const isRequired = ({ ifAbsent, node }: Field): boolean => ifAbsent === undefined && requiredTypes.has(node.form.type)
 
 /**
  * Returns whether a field may have a default. Any transform counts as well if `make` is missing, because the default of
  * a suspended Effect schema cannot be distinguished from a transform.
  */
-const hasDefault = ({ make, part }: Field): boolean =>
-  make === undefined ? part().input?.[0]?.().hasTransform === true : part().isDefault || make() !== undefined
+const hasDefault = ({ make, node: { form } }: Field): boolean =>
+  make === undefined ? form.from?.[0]?.form.hasTransform === true : form.isDefault || make() !== undefined
+
+/** Returns whether the value has another tag than this field states, or lacks the field although it is required. */
+const contradicts = (field: Field, value: Fields): boolean => {
+  const { from, literals, mayAdd } = field.node.form
+  if (mayAdd || from !== undefined) return false
+  return value[field.name] === undefined ? isRequired(field) : literals?.includes(value[field.name]) === false
+}
+
+/** Returns whether the value cannot belong to this member of a union. */
+const isOtherMember = (form: Form, value: Fields): boolean =>
+  (!form.hasTransform && form.from?.some((inner) => isOtherMember(inner.form, value))) ||
+  hasField(form, (field) => contradicts(field, value))
 
 /**
- * Returns whether the value cannot belong to this member of a union, because it has another tag or lacks a required
- * field.
+ * Returns whether the value has only the form's input fields, which suggests that it has never passed through the
+ * form's transform.
  */
-const isOtherMember = ({ fields = [], input, hasTransform }: Part, value: Fields): boolean =>
-  (!hasTransform && input?.some((inner) => isOtherMember(inner(), value))) ||
-  fields.some((field) => {
-    const { input, literals, mayAdd } = field.part()
-    if (mayAdd || input !== undefined) return false
-    return value[field.name] === undefined ? isRequired(field) : literals?.includes(value[field.name]) === false
-  })
+const isLikeInput = (form: Form, value: Fields): boolean =>
+  listsFields(form)
+    ? !hasField(form, (field) => contradicts(field, value)) && Object.keys(value).every((key) => form.fields.has(key))
+    : (form.from ?? form.members ?? []).some((inner) => isLikeInput(inner.form, value))
 
 /**
- * Returns whether the value has only the part's input fields, which suggests that it has never passed through the
- * part's transform.
- */
-const isLikeInput = ({ fields, input, members }: Part, value: Fields): boolean =>
-  fields === undefined
-    ? (input ?? members ?? []).some((inner) => isLikeInput(inner(), value))
-    : !isOtherMember({ fields }, value) && Object.keys(value).every((key) => fields.some(({ name }) => name === key))
-
-/**
- * Returns whether running the part can add anything to the value. `isOutput` is true if no later transform could have
+ * Returns whether running the form can add anything to the value. `isOutput` is true if no later transform could have
  * removed a required field.
  */
-const isIncomplete = (part: Part, value: object, computes: boolean, isOutput: boolean): boolean => {
-  const { fields = [], inner = part.input ?? [], hasTransform, keys, members = [] } = part
-  if (part.isOpaque || (computes && hasTransform)) return true
+const isIncomplete = (form: Form, value: object, computes: boolean, isOutput: boolean): boolean => {
+  const { inner = form.from ?? [], hasTransform, keys, members = [] } = form
+  if (form.isOpaque || (computes && hasTransform)) return true
   // Run the transform for a value that still looks like its input, because programs rely on the fields that the
-  // transform adds to old rows. Zod 4 is the exception: its parts get here only because of a default.
-  const hidesOutput = hasTransform && part.fields === undefined && part.isDefault === undefined
-  if (hidesOutput && isFields(value) && isLikeInput(part, value)) return true
+  // transform adds to old rows. Zod 4 is the exception: its forms get here only because of a default.
+  const hidesOutput = hasTransform && !listsFields(form) && form.isDefault === undefined
+  if (hidesOutput && isFields(value) && isLikeInput(form, value)) return true
   const isAbsent = (name: unknown) => isFields(value) && value[String(name)] === undefined
   const isExpected = (field: Field) => (isOutput && isRequired(field)) || hasDefault(field)
   const isLast = (i: number) => !hasTransform || (i > 0 && i === inner.length - 1)
   return (
-    fields.some((field) => isAbsent(field.name) && isExpected(field)) ||
-    keys?.().literals?.some(isAbsent) ||
-    inner.some((step, i) => isIncomplete(step(), value, computes, isOutput && isLast(i))) ||
+    hasField(form, (field) => isAbsent(field.name) && isExpected(field)) ||
+    keys?.form.literals?.some(isAbsent) ||
+    inner.some((step, i) => isIncomplete(step.form, value, computes, isOutput && isLast(i))) ||
     members.some(
-      (one) => !(isFields(value) && isOtherMember(one(), value)) && isIncomplete(one(), value, computes, false)
+      (one) => !(isFields(value) && isOtherMember(one.form, value)) && isIncomplete(one.form, value, computes, false)
     ) ||
-    childrenOf(part, value).some(([, own, child]) => isIncomplete(own(), child, computes, isOutput))
+    childrenOf(form, value).some(([, own, child]) => isIncomplete(own.form, child, computes, isOutput))
   )
 }
 

@@ -5,9 +5,9 @@
 
 import { lacksField } from "../../format/gaps.ts"
 import { eachElement, stepsOf } from "../../format/indexPaths.ts"
-import { andThen, memoized, type Schema } from "../libraries/Part.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
 import { isOnPath, valueSourcesOf } from "../structure/valueSources.ts"
+import { andThen, memoized, type Schema } from "../tree/Schema.ts"
 import { isEqual } from "../values/compare.ts"
 import { type Added, withDefaults } from "./withDefaults.ts"
 

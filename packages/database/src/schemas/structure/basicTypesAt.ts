@@ -1,14 +1,15 @@
 /** The basic types that a field can have in the output of a schema. */
-import { eachElement } from "../../format/indexPaths.ts"
-import type { Schema } from "../libraries/Part.ts"
-import { type BasicType, basicTypesOf, type Output } from "./Output.ts"
-import { statedOutputsOf } from "./statedOutputs.ts"
 
-const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
-  if (output.type === "object") return (output.fields.get(step) ?? output.rest)()
-  if (!("rest" in output)) return [{ type: output.type === "unknown" ? "unknown" : "undefined" }]
-  if (step !== eachElement) return [{ type: "unknown" }]
-  return [...(output.items ?? []), output.rest].flatMap((element) => element())
+import { eachElement } from "../../format/indexPaths.ts"
+import { treeOf } from "../libraries/treeOf.ts"
+import { anyOfType } from "../tree/nodeOf.ts"
+import type { Schema } from "../tree/Schema.ts"
+import { type BasicType, basicTypesOf, type Form } from "../tree/SchemaNode.ts"
+
+const outputsBelow = ({ fields, items, rest, type }: Form, step: string): ReadonlyArray<Form> => {
+  if (rest === undefined) return [anyOfType(type === "unknown" ? "unknown" : "undefined")]
+  if (type === "object") return (fields.get(step)?.node ?? rest).outputs
+  return step === eachElement ? [...items, rest].flatMap((element) => element.outputs) : [anyOfType("unknown")]
 }
 
 /**
@@ -19,7 +20,7 @@ const outputsBelow = (output: Output, step: string): ReadonlyArray<Output> => {
 export const basicTypesAt = (schema: Schema, path: ReadonlyArray<string>): ReadonlySet<BasicType> | undefined => {
   const outputs = path.reduce(
     (parents, step) => parents.flatMap((parent) => outputsBelow(parent, step)),
-    statedOutputsOf(schema)()
+    treeOf(schema).outputs
   )
   return outputs.some(({ type }) => type === "unknown") ? undefined : new Set(basicTypesOf(outputs))
 }

@@ -1,71 +1,79 @@
-/** Searches all parts of a schema for features such as defaults and transforms. */
-import { partOf } from "../libraries/libraries.ts"
-import { type Field, type LazyPart, memoized, type Part, type Schema } from "../libraries/Part.ts"
+/** Searches all nodes of a schema for features such as defaults and transforms. */
+import { treeOf } from "../libraries/treeOf.ts"
+import { memoized, type Schema } from "../tree/Schema.ts"
+import type { Form, SchemaNode } from "../tree/SchemaNode.ts"
 
 export const isUnchecked = (schema: Schema): boolean => schema["~standard"].vendor === "reefkv"
 
 /**
- * The most parts that a search visits. Beyond that, the feature is assumed to be present. A limit is needed because a
+ * The most nodes that a search visits. Beyond that, the feature is assumed to be present. A limit is needed because a
  * lazy schema that creates a new schema at each level is infinite.
  */
-const partsMax = 2_000
+const nodesMax = 2_000
 
-type PartsBelow = (part: Part) => ReadonlyArray<LazyPart | undefined>
+type NodesBelow = (form: Form) => ReadonlyArray<SchemaNode | undefined>
 
-const allBelow: PartsBelow = ({ element, fields = [], inner = [], items = [], keys, members = [], rest }) => [
-  ...fields.map(({ part }) => part),
+const allBelow: NodesBelow = ({ fields, inner = [], items, keys, members = [], rest }) => [
+  ...Array.from(fields.values(), ({ node }) => node),
   ...inner,
   ...items,
   ...members,
-  element,
   keys,
   rest
 ]
 
-const mayHave = (root: Part, isWanted: (part: Part) => boolean, below: PartsBelow = allBelow): boolean => {
+const mayHave = (root: SchemaNode, isWanted: (form: Form) => boolean, below: NodesBelow = allBelow): boolean => {
   const all = new Set([root])
-  for (const one of all) {
-    if (isWanted(one) || all.size > partsMax) return true
-    for (const next of below(one)) {
-      if (next !== undefined) all.add(next())
+  for (const { form } of all) {
+    if (isWanted(form) || all.size > nodesMax) return true
+    for (const next of below(form)) {
+      if (next !== undefined) all.add(next)
     }
   }
   return false
 }
 
-export const mayHaveDefaults: (part: Part) => boolean = memoized((part) =>
-  mayHave(part, ({ isDefault }) => isDefault !== false)
+export const mayHaveDefaults: (node: SchemaNode) => boolean = memoized((node) =>
+  mayHave(node, ({ isDefault }) => isDefault !== false)
 )
 
 /** False if the schema is known to have no transform and no fallback. */
 export const mayTransform: (schema: Schema) => boolean = memoized(
-  (schema) => !isUnchecked(schema) && mayHave(partOf(schema), (one) => Boolean(one.hasTransform || one.mayAdd))
+  (schema) => !isUnchecked(schema) && mayHave(treeOf(schema), (one) => Boolean(one.hasTransform || one.mayAdd))
 )
 
-const scalarKinds = new Set<unknown>(["string", "number", "boolean", "bigint", "date", "null", "undefined"])
-const isScalar = ({ input, kind, literals }: Part): boolean =>
-  !input && (literals !== undefined || scalarKinds.has(kind))
+const scalarTypes = new Set<Form["type"]>([
+  "enum",
+  "string",
+  "number",
+  "boolean",
+  "bigint",
+  "date",
+  "null",
+  "undefined"
+])
+const isScalar = ({ from, type }: Form): boolean => from === undefined && scalarTypes.has(type)
 
 /** A value can fit several members of such a union, and the first of them strips the fields of the others. */
-const isUntaggedUnion = ({ members = [] }: Part): boolean => {
-  const others = members.map((member) => member()).filter((one) => !isScalar(one))
-  const isTag = ({ name }: Field) => {
-    const tags = others.map(({ fields }) => fields?.find((field) => field.name === name)?.part())
+const isUntaggedUnion = ({ members = [] }: Form): boolean => {
+  const others = members.map(({ form }) => form).filter((one) => !isScalar(one))
+  const isTag = (name: string) => {
+    const tags = others.map(({ fields }) => fields.get(name)?.node.form)
     const values = tags.flatMap((tag) => tag?.literals ?? [])
-    return tags.every((tag) => tag?.literals && !tag.input) && new Set(values).size === values.length
+    return tags.every((tag) => tag?.literals && !tag.from) && new Set(values).size === values.length
   }
-  return others.length > 1 && !others[0]?.fields?.some(isTag)
+  return others.length > 1 && !others[0]?.fields.keys().some(isTag)
 }
 
 /** False if the schema is known to keep each declared field of a value that it accepts. */
 export const mayChangeFields: (schema: Schema) => boolean = memoized(
   (schema) =>
     mayTransform(schema) ||
-    (!isUnchecked(schema) && mayHave(partOf(schema), (one) => one.isCoercing === true || isUntaggedUnion(one)))
+    (!isUnchecked(schema) && mayHave(treeOf(schema), (one) => one.isCoercing === true || isUntaggedUnion(one)))
 )
 
 /**
- * Returns whether a callback of the program may get the whole input, either in the schema itself, or in a part that the
+ * Returns whether a callback of the program may get the whole input, either in the schema itself, or in a node that the
  * schema wraps or has as a union member. That is possible in:
  *
  * - a schema that transforms or pipes the whole value, or has a `catch` or a `fallback` for it, and valibot's `lazy`;
@@ -77,16 +85,15 @@ export const mayChangeFields: (schema: Schema) => boolean = memoized(
  */
 export const mayReadWholeInput = (schema: Schema): boolean =>
   mayHave(
-    partOf(schema),
+    treeOf(schema),
     ({ mayAdd, readsInput }) => mayAdd === true || readsInput === true,
-    ({ input, members }) => input ?? members ?? []
+    ({ from, members }) => from ?? members ?? []
   )
 
-/** Unwraps parts such as `optional`, and returns the inner part that determines the output. */
-export const outputPartOf = (part: Part | undefined): Part =>
-  part?.output === "input" ? outputPartOf(part.input?.[0]?.()) : (part ?? {})
+export const isExactWrapper = ({ isExact, type }: Form): boolean => isExact === true && type === "wrapper"
 
-export const outputOfField = ({ fields, output }: Part, field: string | undefined): Part | undefined => {
-  const found = output === "object" ? fields?.find(({ name }) => name === field) : undefined
-  return found && outputPartOf(found.part())
+/** Unwraps forms such as `optional`. Returns the form of the output, or undefined if that is not certain. */
+export const exactFormOf = (node: SchemaNode | undefined): Form | undefined => {
+  if (node?.form.isExact !== true) return undefined
+  return isExactWrapper(node.form) ? exactFormOf(node.form.from?.[0]) : node.form
 }

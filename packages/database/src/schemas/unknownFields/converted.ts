@@ -3,10 +3,10 @@
  * a stored row skips the top-level fields that hold such values.
  */
 import { onDemand } from "../../calls/onDemand.ts"
-import type { Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { hasTransform } from "../structure/Outline.ts"
+import { hasTransform } from "../structure/inputs.ts"
+import type { Schema } from "../tree/Schema.ts"
 import { mayBeConverted } from "../validation/conversions.ts"
 import { awaited, type Steps } from "../validation/steps.ts"
 import { childrenOf } from "../values/leaves.ts"
@@ -22,9 +22,9 @@ export function* skipping(schema: Schema, names: ReadonlyArray<string>): Steps<S
 
 /** Returns the fields of a row that may hold a converted value. A row with its own transform has none. */
 export const convertedFieldsOf = (schema: Schema, row: unknown): ReadonlyArray<string> => {
-  const outline = inputOutlineOf(schema)
-  if (outline === undefined || hasTransform(outline) || !isFields(row)) return []
-  return childrenOf(outline, row).flatMap(([name, part, inner]) =>
+  const node = knownTreeOf(schema)
+  if (node === undefined || hasTransform(node) || !isFields(row)) return []
+  return childrenOf(node, row).flatMap(([name, part, inner]) =>
     inner !== undefined && part !== undefined && mayBeConverted(inner, part) ? [String(name)] : []
   )
 }

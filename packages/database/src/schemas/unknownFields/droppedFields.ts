@@ -9,9 +9,11 @@
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
 import { eachElement } from "../../format/indexPaths.ts"
 import { shownPath } from "../../format/shown.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { anything, areOtherMembers, isOpen, isSameVariant, type Outline, variantsOf } from "../structure/Outline.ts"
+import { areOtherMembers, isOpen, isSameVariant, variantsOf } from "../structure/inputs.ts"
+import { anything } from "../tree/nodeOf.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { baseOf } from "../values/bases.ts"
 import { childrenOf, hasParts, isContainer, type Leaf, leafOf, partAt, partsOf, printOf } from "../values/leaves.ts"
 import { byContent, byId, byLeaves, type Clue, haveOtherIds, idOf, matchElements } from "../values/matchElements.ts"
@@ -19,7 +21,7 @@ import { isUnset } from "./hidden.ts"
 import { transformsContainers, unknownsIn } from "./quickChecks.ts"
 
 export interface Write {
-  readonly outline: Outline
+  readonly node: SchemaNode
   /** The value that the write replaces, if any. */
   readonly stored: unknown
   /** What the program has passed to the write. */
@@ -40,36 +42,36 @@ const droppedError = (path: Path, isMoved: boolean, details: CollectionErrorDeta
 }
 
 /** The objects of a value at the positions that the schema describes, beginning with the value itself. */
-const describedIn = (outline: Outline, value: unknown): Array<readonly [Fields, Outline]> => {
-  if (isOpen(outline)) return []
-  const below = childrenOf(outline, value).flatMap(([, part, inner]) => (inner ? describedIn(inner, part) : []))
-  return isFields(value) ? [[value, outline], ...below] : below
+const describedIn = (node: SchemaNode, value: unknown): Array<readonly [Fields, SchemaNode]> => {
+  if (isOpen(node)) return []
+  const below = childrenOf(node, value).flatMap(([, part, inner]) => (inner ? describedIn(inner, part) : []))
+  return isFields(value) ? [[value, node], ...below] : below
 }
 
-const undeclaredOf = (outline: Outline, value: unknown): Array<string> =>
-  childrenOf(outline, value).flatMap(([name, part, inner]) => (inner || part === undefined ? [] : [String(name)]))
+const undeclaredOf = (node: SchemaNode, value: unknown): Array<string> =>
+  childrenOf(node, value).flatMap(([name, part, inner]) => (inner || part === undefined ? [] : [String(name)]))
 
 export const refuseDropped = (write: Write, details: CollectionErrorDetails): void => {
-  const { given, isProtected, outline, result, stored } = write
+  const { given, isProtected, node, result, stored } = write
   // A transform may reorder elements, so the result's fields are counted, and not looked up at their positions.
   const kept = new Map<Leaf, number>()
-  for (const [object, own] of describedIn(outline, result)) {
+  for (const [object, own] of describedIn(node, result)) {
     for (const name of object === result ? [] : undeclaredOf(own, object)) {
       const leaf = leafOf(name, object[name])
       kept.set(leaf, (kept.get(leaf) ?? 0) + 1)
     }
   }
-  const mayFilter = transformsContainers(outline)
-  const byOwnId = Map.groupBy(describedIn(outline, stored).slice(isFields(stored) ? 1 : 0), ([one]) => idOf(one))
+  const mayFilter = transformsContainers(node)
+  const byOwnId = Map.groupBy(describedIn(node, stored).slice(isFields(stored) ? 1 : 0), ([one]) => idOf(one))
 
   /** Finds the stored object with the same schema and `id`, which the program has rebuilt at another position. */
-  const movedHere = (own: Outline, value: Fields): Fields | undefined => {
+  const movedHere = (own: SchemaNode, value: Fields): Fields | undefined => {
     const fields = variantsOf(own, value).map((one) => one.fields)
     const same = idOf(value) === undefined ? undefined : byOwnId.get(idOf(value))
     return same?.find(([one, other]) => variantsOf(other, one).some((variant) => fields.includes(variant.fields)))?.[0]
   }
   const needed: Array<{ readonly leaf: Leaf; readonly path: Path; readonly isGiven: boolean }> = []
-  const noteReplaced = (own: Outline, value: Fields, before: unknown, path: Path): void => {
+  const noteReplaced = (own: SchemaNode, value: Fields, before: unknown, path: Path): void => {
     for (const name of undeclaredOf(own, before)) {
       const [leaf, part] = [leafOf(name, partAt(before, name)), partAt(value, name)]
       const isDeleted = part === undefined && partAt(baseOf(value)?.stored, name) !== undefined
@@ -79,19 +81,17 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
       needed.push({ leaf, path: [...path, name], isGiven: named === leaf })
     }
   }
-  const checkMoved = (own: Outline, value: Fields, path: Path): void => {
+  const checkMoved = (own: SchemaNode, value: Fields, path: Path): void => {
     const base = baseOf(value)
     // With a transform, a field may be computed by the source's schema, or filtered out together with its object.
     if (base === undefined || mayFilter) return
-    if (transformsContainers(inputOutlineOf(base.source.schema) ?? anything)) return
-    for (const name of undeclaredOf(own, value).filter((one) =>
-      undeclaredOf(base.outline, base.stored).includes(one)
-    )) {
+    if (transformsContainers(knownTreeOf(base.source.schema) ?? anything)) return
+    for (const name of undeclaredOf(own, value).filter((one) => undeclaredOf(base.node, base.stored).includes(one))) {
       const isKept = path.length === 0 ? partAt(result, name) !== undefined : kept.has(leafOf(name, value[name]))
       if (!isKept && base.source.name !== details.collection) throw droppedError([...path, name], true, details)
     }
   }
-  const visit = (own: Outline, value: unknown, atPath: unknown, path: Path): void => {
+  const visit = (own: SchemaNode, value: unknown, atPath: unknown, path: Path): void => {
     if (!hasParts(value) || isOpen(own)) return
     if (isContainer(value)) {
       const replaced = value instanceof Map ? undefined : replacedElements(own, value, atPath)
@@ -109,7 +109,7 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
       if (inner !== undefined) visit(inner, part, partAt(before, key), [...path, isListed ? String(key) : eachElement])
     }
   }
-  visit(outline, given, stored, [])
+  visit(node, given, stored, [])
   // Count first the fields that the program has passed on, so that among equal fields the error names a missing one.
   for (const { isGiven, leaf, path } of needed.sort((a, b) => Number(b.isGiven) - Number(a.isGiven))) {
     const count = kept.get(leaf) ?? 0
@@ -123,13 +123,13 @@ export const refuseDropped = (write: Write, details: CollectionErrorDetails): vo
  * Returns the stored element that each given element replaces. An element is new if it has another `id`, or shares no
  * value with a stored element that is still unmatched.
  */
-const replacedElements = (outline: Outline, value: unknown, stored: unknown): Array<unknown> => {
+const replacedElements = (node: SchemaNode, value: unknown, stored: unknown): Array<unknown> => {
   const [given, earlier] = [partsOf(value), isContainer(stored) ? partsOf(stored) : []]
-  const element = earlier.length === 0 ? undefined : childrenOf(outline, value).at(-1)?.[2]
+  const element = earlier.length === 0 ? undefined : childrenOf(node, value).at(-1)?.[2]
   if (element === undefined) return []
   const marksOf = (one: unknown) => unknownsIn(element, one)
   const clueOf = (keysOf: Clue["keysOf"]): Clue => ({ keysOf, proves: false })
-  const tupleLength = Math.max(0, ...outline().map((one) => (one.type === "array" ? one.first.length : 0)))
+  const tupleLength = Math.max(0, ...node.inputs.map((one) => one.items.length))
   const [ours, theirs] = [given.slice(tupleLength), earlier.slice(tupleLength)]
   const storedOnes = new Set(theirs)
   /**

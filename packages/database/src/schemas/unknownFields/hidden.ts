@@ -5,18 +5,12 @@
  * changed copy comes from.
  */
 
-import { andThen, memoized, outputFor, type Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import {
-  anything,
-  fieldIn,
-  hasTransform,
-  isOpen,
-  isSameVariant,
-  type Outline,
-  variantsOf
-} from "../structure/Outline.ts"
+import { fieldIn, hasTransform, isOpen, isSameVariant, variantsOf } from "../structure/inputs.ts"
+import { anything } from "../tree/nodeOf.ts"
+import { andThen, memoized, outputFor, type Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { attachBases, type Base, type Source, withBase } from "../values/bases.ts"
 import { deepCopyOf } from "../values/copies.ts"
 import { childrenOf, hasParts, isContainer, partAt, withElements } from "../values/leaves.ts"
@@ -24,9 +18,9 @@ import { mayHaveUnknowns } from "./quickChecks.ts"
 
 type Names = ReadonlyArray<string>
 
-const withoutUndeclared = (outline: Outline, value: unknown): unknown => {
-  if (outline === anything || !hasParts(value)) return deepCopyOf(value)
-  const known = childrenOf(outline, value).flatMap(([key, part, inner]) =>
+const withoutUndeclared = (node: SchemaNode, value: unknown): unknown => {
+  if (node === anything || !hasParts(value)) return deepCopyOf(value)
+  const known = childrenOf(node, value).flatMap(([key, part, inner]) =>
     inner === undefined ? [] : [[String(key), withoutUndeclared(inner, part)] as const]
   )
   const elements = known.map(([, part]) => part)
@@ -34,7 +28,7 @@ const withoutUndeclared = (outline: Outline, value: unknown): unknown => {
 }
 
 export const declaredPartOf = (schema: Schema, value: unknown): unknown =>
-  withoutUndeclared(inputOutlineOf(schema) ?? anything, value)
+  withoutUndeclared(knownTreeOf(schema) ?? anything, value)
 
 /** Returns the schema's output for the declared part of a stored value, or undefined if the schema refuses that. */
 export const outputOfStored = (schema: Schema, stored: unknown): unknown =>
@@ -45,10 +39,10 @@ export const outputOfStored = (schema: Schema, stored: unknown): unknown =>
  * has been seen to compute. These belong to its output type, so later reads need not run the schema.
  */
 const singleObjectOf = memoized((schema: Schema) => {
-  const outline = inputOutlineOf(schema)
-  const [object, other] = outline?.() ?? []
+  const node = knownTreeOf(schema)
+  const [object, other] = node?.inputs ?? []
   if (object?.type !== "object" || object.rest !== undefined || other !== undefined) return null
-  return { object, outline, known: new Set(object.fields.keys()) }
+  return { object, node, known: new Set(object.fields.keys()) }
 })
 
 /** Limits the remembered names, because a transform may take them from the data. */
@@ -61,12 +55,12 @@ export const undeclaredIn = (
   single = singleObjectOf(schema)
 ): Names | Promise<Names> => {
   if (!isFields(stored)) return []
-  const outline = single ? undefined : inputOutlineOf(schema)
-  const variants = outline === undefined || isOpen(outline) ? [] : variantsOf(outline, stored)
-  if (outline !== undefined && variants.length === 0) return []
+  const node = single ? undefined : knownTreeOf(schema)
+  const variants = node === undefined || isOpen(node) ? [] : variantsOf(node, stored)
+  if (node !== undefined && variants.length === 0) return []
   const names: Array<string> = []
   for (const name in stored) if (!(single ? single.known.has(name) : fieldIn(variants, name))) names.push(name)
-  const mayCompute = single ? single.object.hasTransform === true : outline === undefined || hasTransform(outline)
+  const mayCompute = single ? single.object.hasTransform === true : node === undefined || hasTransform(node)
   if (names.length === 0 || !mayCompute) return names
   // Only a run shows which fields a transform computes, or which fields a schema of another library declares.
   return andThen(outputOfStored(schema, stored), (output) => {
@@ -77,8 +71,8 @@ export const undeclaredIn = (
   })
 }
 
-export const isLooseFor = (outline: Outline, value: Fields): boolean =>
-  isOpen(outline) || variantsOf(outline, value).some(({ isLoose }) => isLoose === true)
+export const isLooseFor = (node: SchemaNode, value: Fields): boolean =>
+  isOpen(node) || variantsOf(node, value).some(({ isLoose }) => isLoose === true)
 
 /** Returns the value as the program gets it, and may reuse `value`. Returns a promise only if the schema is asynchronous. */
 export const returned = (source: Source, value: unknown): unknown =>
@@ -86,21 +80,21 @@ export const returned = (source: Source, value: unknown): unknown =>
 
 export const withoutHidden = (source: Source, value: unknown): unknown => {
   const single = singleObjectOf(source.schema)
-  const outline = single ? single.outline : inputOutlineOf(source.schema)
-  const stored = attachBases(source, value, outline)
-  if (!isFields(value) || (single ? single.object.isLoose : outline && isLooseFor(outline, value))) return value
-  const base = { source, stored, outline: outline ?? anything }
+  const node = single ? single.node : knownTreeOf(source.schema)
+  const stored = attachBases(source, value, node)
+  if (!isFields(value) || (single ? single.object.isLoose : node && isLooseFor(node, value))) return value
+  const base = { source, stored, node: node ?? anything }
   const hidden = undeclaredIn(source.schema, value, single)
   return hidden instanceof Promise
     ? hidden.then((names) => visibleOf(value, base, names))
     : visibleOf(value, base, hidden)
 }
 
-const visibleOf = (value: Fields, { outline, source, stored }: Base, hidden: Names): Fields => {
+const visibleOf = (value: Fields, { node, source, stored }: Base, hidden: Names): Fields => {
   if (hidden.length === 0) return value
   const visible: Fields = {}
   for (const name in value) if (name !== "__proto__" && !hidden.includes(name)) visible[name] = value[name]
-  return withBase(visible, { stored, outline, source, hidden })
+  return withBase(visible, { stored, node, source, hidden })
 }
 
 const fieldsOf = (stored: unknown, names: Names): Fields =>
@@ -112,7 +106,7 @@ export const isUnset = (value: unknown, name: string): boolean =>
 
 /** Returns those of the undeclared fields `names` of `stored` that `result` lacks, although `given` does not remove them. */
 export const lackedBy = (schema: Schema, result: unknown, given: unknown, stored: unknown, names: Names): Names =>
-  isFields(result) && isSameVariant(inputOutlineOf(schema) ?? anything, stored, result)
+  isFields(result) && isSameVariant(knownTreeOf(schema) ?? anything, stored, result)
     ? names.filter((name) => !Object.hasOwn(result, name) && !isUnset(given, name))
     : []
 

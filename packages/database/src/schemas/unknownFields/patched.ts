@@ -5,11 +5,12 @@
 
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../errors/errors.ts"
 import { shown } from "../../format/shown.ts"
-import { outputFor, pathOf, type Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { fieldIn, hasTransform, isOpen, type Outline, sampleOf, variantsOf } from "../structure/Outline.ts"
+import { fieldIn, hasTransform, isOpen, sampleOf, variantsOf } from "../structure/inputs.ts"
 import { isUnchecked } from "../structure/parts.ts"
+import { outputFor, pathOf, type Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { isBetween } from "../validation/generated.ts"
 import { awaited, run, type Steps } from "../validation/steps.ts"
 import { inDoubt } from "../validation/validated.ts"
@@ -35,7 +36,7 @@ export const checkedPatch = (schema: Schema, fields: unknown, details: Collectio
       details
     )
   }
-  checkKnown(outlineOfFields(schema), {}, own, details)
+  checkKnown(nodeOfFields(schema), {}, own, details)
   return own
 }
 
@@ -57,9 +58,9 @@ function* throughSchema(
   fields: Fields,
   details: CollectionErrorDetails
 ): Steps<unknown> {
-  const outline = outlineOfFields(schema)
+  const node = nodeOfFields(schema)
   const row = { ...stored, ...fields }
-  checkKnown(outline, row, fields, details)
+  checkKnown(node, row, fields, details)
   const names = Object.keys(fields)
   const change = (visible: unknown) => ({ ...(visible as Fields), ...copyOfFields(fields) })
   const write = (own: Schema) => rewrittenInPart(own, stored, change, details, names)
@@ -68,17 +69,17 @@ function* throughSchema(
     value = yield* write(schema)
   } catch (error) {
     const issues = error instanceof CollectionError ? error.issues : []
-    const skipped = issues.length > 0 && outline !== undefined ? untouchedIn(outline, stored, fields, issues) : []
+    const skipped = issues.length > 0 && node !== undefined ? untouchedIn(node, stored, fields, issues) : []
     if (skipped.length === 0) throw error
     const passing = yield* skipping(schema, skipped)
-    if (outline !== undefined && (yield* computesFromMissing(passing, outline, row, skipped))) throw error
+    if (node !== undefined && (yield* computesFromMissing(passing, node, row, skipped))) throw error
     value = yield* write(passing)
     // A transform that computes with a skipped value of the wrong type, or with a missing one, usually gets NaN.
     if (countNaN(value) > countNaN(row)) throw error
   }
   // Check the output for stripped fields. For an untagged union, or an unsupported library, only the output shows which
   // fields the schema knows.
-  const isStripped = (name: string) => isFields(value) && !Object.hasOwn(value, name) && !mayConsume(outline, row)
+  const isStripped = (name: string) => isFields(value) && !Object.hasOwn(value, name) && !mayConsume(node, row)
   for (const name of names) if (isStripped(name)) throw unknownField(name, details)
   return value
 }
@@ -86,14 +87,14 @@ function* throughSchema(
 /** Returns whether a transform of the row gives another result if the row has the required fields that it lacks. */
 function* computesFromMissing(
   passing: Schema,
-  outline: Outline,
+  node: SchemaNode,
   row: Fields,
   skipped: ReadonlyArray<string>
 ): Steps<boolean> {
-  if (!hasTransform(outline)) return false
-  const fields = variantsOf(outline, row).flatMap((one) => [...one.fields])
-  const missing = fields.filter(([name]) => row[name] === undefined && skipped.includes(name))
-  const filled = { ...row, ...Object.fromEntries(missing.map(([name, field]) => [name, sampleOf(field, 1, 1)])) }
+  if (!hasTransform(node)) return false
+  const fields = variantsOf(node, row).flatMap((one) => [...one.fields.values()])
+  const missing = fields.filter(({ name }) => row[name] === undefined && skipped.includes(name))
+  const filled = { ...row, ...Object.fromEntries(missing.map((one) => [one.name, sampleOf(one.node, 1, 1)])) }
   const outputs: Array<unknown> = []
   // The third run tells a reading of the clock from a dependence on the samples.
   for (const input of missing.length === 0 ? [] : [row, filled, row]) {
@@ -101,7 +102,7 @@ function* computesFromMissing(
     outputs.push(
       without(
         output,
-        missing.map(([name]) => [name])
+        missing.map(({ name }) => [name])
       )
     )
   }
@@ -115,38 +116,35 @@ function* computesFromMissing(
  * skipped, so that it gets its default.
  */
 const untouchedIn = (
-  outline: Outline,
+  node: SchemaNode,
   stored: Fields,
   fields: Fields,
   issues: CollectionError["issues"]
 ): ReadonlyArray<string> => {
-  const variants = variantsOf(outline, { ...stored, ...fields })
-  if (variants[0] !== variantsOf(outline, stored)[0]) return []
-  const isUnion = outline().filter(({ type }) => type === "object").length > 1
+  const variants = variantsOf(node, { ...stored, ...fields })
+  if (variants[0] !== variantsOf(node, stored)[0]) return []
+  const isUnion = node.inputs.filter(({ type }) => type === "object").length > 1
   const names = new Set(variants.flatMap((one) => [...one.fields.keys()]))
   return [...names].filter((name) => {
-    const options = fieldIn(variants, name)?.() ?? []
+    const options = fieldIn(variants, name)?.inputs ?? []
     if (Object.hasOwn(fields, name)) return false
     const isOptional =
-      options.some((one) => one.type === "literal" && one.value === undefined) ||
-      !issues.some((issue) => (pathOf(issue)[0] ?? name) === name)
+      options.some(({ type }) => type === "undefined") || !issues.some((issue) => (pathOf(issue)[0] ?? name) === name)
     if (stored[name] === undefined && isOptional) return false
     if (!isUnion) return true
     // In a union without a tag, every field without a transform can decide the member.
-    return variants.length === 1
-      ? options.some(({ type }) => type !== "literal")
-      : options.some((one) => one.hasTransform)
+    return variants.length === 1 ? options.some(({ isLiteral }) => !isLiteral) : options.some((one) => one.hasTransform)
   })
 }
 
-const mayConsume = (outline: Outline | undefined, row: Fields): boolean =>
-  outline !== undefined && (hasTransform(outline) || variantsOf(outline, row).length === 1)
+const mayConsume = (node: SchemaNode | undefined, row: Fields): boolean =>
+  node !== undefined && (hasTransform(node) || variantsOf(node, row).length === 1)
 
 const copyOfFields = (fields: Fields): Fields => takenCopyOf({ ...fields }) ?? fields
 
-const outlineOfFields = (schema: Schema): Outline | undefined => {
-  const outline = inputOutlineOf(schema)
-  return outline === undefined || isOpen(outline) ? undefined : outline
+const nodeOfFields = (schema: Schema): SchemaNode | undefined => {
+  const node = knownTreeOf(schema)
+  return node === undefined || isOpen(node) ? undefined : node
 }
 
 /**
@@ -154,12 +152,12 @@ const outlineOfFields = (schema: Schema): Outline | undefined => {
  * row that fits no member is left for the schema to refuse.
  */
 const checkKnown = (
-  outline: Outline | undefined,
+  node: SchemaNode | undefined,
   row: Fields,
   fields: Fields,
   details: CollectionErrorDetails
 ): void => {
-  const variants = outline === undefined ? [] : variantsOf(outline, row)
+  const variants = node === undefined ? [] : variantsOf(node, row)
   const name = Object.keys(fields).find((one) => variants.length > 0 && fieldIn(variants, one) === undefined)
   if (name !== undefined) throw unknownField(name, details)
 }

@@ -1,35 +1,32 @@
 /**
  * Fast checks that every read and every put makes: whether a value has parts that the schema does not know, and
- * whether a transform can move them. Each check is prepared once per outline.
+ * whether a transform can move them. Each check is prepared once per node.
  */
 
-import { memoized, type Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { anything, isForeign, isOpen, type Option, type Outline, variantsOf } from "../structure/Outline.ts"
+import { isForeign, isOpen, isPrimitive, isSimple, nodesIn, variantsOf } from "../structure/inputs.ts"
 import { isUnchecked } from "../structure/parts.ts"
+import { anything } from "../tree/nodeOf.ts"
+import { memoized, type Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { childrenOf, type Leaf, leafOf } from "../values/leaves.ts"
 
-const innerOutlinesOf = (option: Option): Array<Outline> => [
-  ...(option.type === "object" ? option.fields.values() : option.type === "array" ? option.first : []),
-  ...("rest" in option && option.rest !== undefined ? [option.rest] : [])
-]
-
 /**
- * The most outlines that are visited. Beyond that, the result is true, the safest assumption. A limit is needed
+ * The most nodes that are visited. Beyond that, the result is true, the safest assumption. A limit is needed
  * because a lazy schema that creates a new schema at each level is infinite.
  */
-const outlinesMax = 2_000
+const nodesMax = 2_000
 
 /** Returns whether a transform gets a whole object or array, so that it can also compute fields and move elements. */
-export const transformsContainers = memoized((outline: Outline): boolean => {
-  const all = new Set([outline])
+export const transformsContainers = memoized((node: SchemaNode): boolean => {
+  const all = new Set([node])
   for (const one of all) {
-    for (const option of one()) {
-      if (option.hasTransform === true && option.type !== "primitive" && option.type !== "literal") return true
-      for (const inner of innerOutlinesOf(option)) all.add(inner)
+    for (const option of one.inputs) {
+      if (option.hasTransform === true && !isSimple(option)) return true
+      for (const inner of nodesIn(option)) all.add(inner)
     }
-    if (all.size > outlinesMax) return true
+    if (all.size > nodesMax) return true
   }
   return false
 })
@@ -39,16 +36,16 @@ export const transformsContainers = memoized((outline: Outline): boolean => {
  * an unsupported library, whose known fields show only when it runs.
  */
 export const mayHaveUnknownsCheckOf = memoized((schema: Schema): Check => {
-  const outline = isUnchecked(schema) ? anything : inputOutlineOf(schema)
-  return outline === undefined ? () => true : unknownsCheckOf(outline)
+  const node = isUnchecked(schema) ? anything : knownTreeOf(schema)
+  return node === undefined ? () => true : unknownsCheckOf(node)
 })
 
 export const mayHaveUnknowns = (schema: Schema, value: unknown): boolean => mayHaveUnknownsCheckOf(schema)(value)
 
 /** The fields and values that the schema does not know. */
-export const unknownsIn = (outline: Outline | undefined, value: unknown, name = ""): Array<Leaf> => {
-  if (outline === undefined || isForeign(outline, value)) return [leafOf(name, value)]
-  const children = isOpen(outline) ? [] : childrenOf(outline, value)
+export const unknownsIn = (node: SchemaNode | undefined, value: unknown, name = ""): Array<Leaf> => {
+  if (node === undefined || isForeign(node, value)) return [leafOf(name, value)]
+  const children = isOpen(node) ? [] : childrenOf(node, value)
   return children.flatMap(([key, part, inner]) => unknownsIn(inner, part, isFields(value) ? String(key) : name))
 }
 
@@ -58,18 +55,17 @@ type Check = (value: unknown) => boolean
  * Returns a function that tests whether a stored value has parts that the schema does not know. For typical values the
  * function allocates nothing.
  */
-const unknownsCheckOf = memoized((outline: Outline): Check => (isOpen(outline) ? () => false : checkOf(outline)))
+const unknownsCheckOf = memoized((node: SchemaNode): Check => (isOpen(node) ? () => false : checkOf(node)))
 
-const typesOf = (outline: Outline) =>
-  outline().flatMap((one) => (one.type === "primitive" ? [typeof one.samples[0]] : []))
+const typesOf = (node: SchemaNode) => node.inputs.flatMap((one) => (isPrimitive(one) ? [one.type as string] : []))
 
 /** Prepares the check of a field. The flags let the caller accept most strings and numbers without a function call. */
-const partCheckOf = memoized((outline: Outline) => {
-  const types = typesOf(outline)
+const partCheckOf = memoized((node: SchemaNode) => {
+  const types = typesOf(node)
   return {
     takesText: types.includes("string"),
     takesNumbers: types.includes("number"),
-    check: unknownsCheckOf(outline)
+    check: unknownsCheckOf(node)
   }
 })
 
@@ -80,20 +76,20 @@ interface FieldCheck {
 
 const comparedLiteralsMax = 8
 
-const checkOf = (outline: Outline): Check => {
-  const options = outline()
-  const types = typesOf(outline)
-  const literals = new Set(options.flatMap((one) => (one.type === "literal" ? [one.value] : [])))
+const checkOf = (node: SchemaNode): Check => {
+  const options = node.inputs
+  const types = typesOf(node)
+  const literals = new Set(options.flatMap((one) => (one.isLiteral ? [one.literal] : [])))
   // Search an array if there are few literals. A Set would first hash each decoded string, which takes longer than a
   // few comparisons.
   const fewLiterals = literals.size <= comparedLiteralsMax ? [...literals] : undefined
   const isLiteral = (value: unknown): boolean => fewLiterals?.includes(value) ?? literals.has(value)
   const objects = options.filter((one) => one.type === "object")
   const [array, otherArray] = options.filter((one) => one.type === "array")
-  const elements = otherArray === undefined && array?.first.length === 0 ? array.rest : undefined
+  const elements = otherArray === undefined && array?.items.length === 0 ? array.rest : undefined
   /**
    * Caches the field checks of the previous value, in the order of its fields. They are prepared on first use, because
-   * an outline can contain itself.
+   * a node can contain itself.
    */
   const lastFields: Array<FieldCheck | undefined> = []
   let elementCheck: Check | undefined
@@ -105,14 +101,14 @@ const checkOf = (outline: Outline): Check => {
       return value.some(elementCheck)
     }
     if (value instanceof Date) return false
-    const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(outline, value) : objects
+    const variants = !isFields(value) ? undefined : objects.length > 1 ? variantsOf(node, value) : objects
     const object = variants?.length === 1 ? variants[0] : undefined
-    if (object === undefined) return unknownsIn(outline, value).length > 0
+    if (object === undefined) return unknownsIn(node, value).length > 0
     let at = 0
     for (const name in value as Fields) {
       let field = lastFields[at]
       if (field === undefined || field.name !== name) {
-        const inner = object.fields.get(name) ?? object.rest
+        const inner = object.fields.get(name)?.node ?? object.rest
         if (inner === undefined) return true
         field = { name, part: partCheckOf(inner) }
         if (objects.length === 1 && at < object.fields.size) lastFields[at] = field

@@ -7,8 +7,9 @@
 import { CollectionError, type CollectionErrorDetails, errorIn } from "../../errors/errors.ts"
 import { expandsBeyond } from "../../format/expansion.ts"
 import { shown } from "../../format/shown.ts"
-import { pathOf, type Schema, tried } from "../libraries/Part.ts"
-import { inputOutlineOf, outlineOfOutput } from "../structure/inputOutlineOf.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
+import { treeOfValue } from "../structure/treeOfValue.ts"
+import { pathOf, type Schema, tried } from "../tree/Schema.ts"
 import { awaited, type Steps } from "../validation/steps.ts"
 import { validatedNow } from "../validation/validated.ts"
 import { baseOf, type Source } from "../values/bases.ts"
@@ -84,12 +85,12 @@ export function* writtenOver(
   if (given === undefined) return yield* validate(value)
   const base = baseOf(given)
   const stored = base?.source.schema === schema ? base.stored : atKey
-  const declared = inputOutlineOf(schema)
+  const declared = knownTreeOf(schema)
   const computes = declared === undefined || transformsContainers(declared)
   const before = computes ? yield* outputAround(schema, stored) : undefined
-  const outline = declared ?? outlineOfOutput(before)
-  const computed = new Set(unknownsIn(outline, before).map(nameOfLeaf))
-  const pair = paired(given, { source, stored, outline })
+  const node = declared ?? treeOfValue(before)
+  const computed = new Set(unknownsIn(node, before).map(nameOfLeaf))
+  const pair = paired(given, { source, stored, node })
 
   /** Runs the schema with the samples of this attempt. Returns undefined if the schema refuses an input with samples. */
   function* attemptWith(attempt: number | undefined): Steps<Attempt | undefined> {
@@ -121,6 +122,6 @@ export function* writtenOver(
   const hidden = yield* awaited(undeclaredIn(schema, atKey))
   result = withFieldsOf(result, atKey, lackedBy(schema, result, given, atKey, hidden))
   const isProtected = (leaf: string) => !computed.has(nameOfLeaf(leaf))
-  refuseDropped({ outline, stored: atKey, given, result, isProtected }, details)
+  refuseDropped({ node, stored: atKey, given, result, isProtected }, details)
   return result
 }

@@ -6,7 +6,7 @@
 
 import type { CollectionErrorDetails } from "../../errors/errors.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { fieldIn, hasTransform, isForeign, isOpen, isSameVariant, sampleOf, variantsOf } from "../structure/Outline.ts"
+import { fieldIn, hasTransform, isForeign, isOpen, isSameVariant, sampleOf, variantsOf } from "../structure/inputs.ts"
 import { inDoubt, type Path } from "../validation/validated.ts"
 import { baseOf } from "../values/bases.ts"
 import { isEqual } from "../values/compare.ts"
@@ -39,13 +39,13 @@ export interface Splitting {
  * nothing to take out or to restore.
  */
 export const split = (pair: Pair, outer: Splitting, path: Path = []): Split | undefined => {
-  const { base, given, outline } = pair
-  if (isOpen(outline)) return undefined
-  if (isForeign(outline, given)) {
+  const { base, given, node } = pair
+  if (isOpen(node)) return undefined
+  if (isForeign(node, given)) {
     if (outer.attempt === undefined || !isEqual(given, base.stored)) return undefined
-    return { input: sampleOf(outline, outer.attempt), hasSample: true, restore: () => base.stored }
+    return { input: sampleOf(node, outer.attempt), hasSample: true, restore: () => base.stored }
   }
-  const how = hasTransform(outline) ? { ...outer, hasTransform: true } : outer
+  const how = hasTransform(node) ? { ...outer, hasTransform: true } : outer
   const parts = new Map<unknown, Split>()
   for (const [key, part] of pair.parts) {
     const found = split(part, how, [...path, key])
@@ -61,13 +61,8 @@ type Parts = ReadonlyMap<unknown, Split>
 
 const hasSampleIn = (parts: Parts): boolean => [...parts.values()].some((part) => part.hasSample)
 
-const splitFields = (
-  { base, isSame, outline }: Pair,
-  given: Fields,
-  parts: Parts,
-  how: Splitting
-): Split | undefined => {
-  const variants = variantsOf(outline, given)
+const splitFields = ({ base, isSame, node }: Pair, given: Fields, parts: Parts, how: Splitting): Split | undefined => {
+  const variants = variantsOf(node, given)
   const isNamed = (name: string) => Object.hasOwn(given, name)
   const isSpread = (name: string) => printOf(given[name]) === printOf(partAt(base.stored, name))
   const isLoose = variants.some((variant) => variant.isLoose === true)
@@ -75,13 +70,13 @@ const splitFields = (
   // differs only by a JSON round trip, so that a stored date does not become a string.
   const isPassed = (name: string) =>
     isLoose && given[name] !== undefined && (isEqual(given[name], partAt(base.stored, name)) || !isSpread(name))
-  const unknown = childrenOf(base.outline, base.stored)
+  const unknown = childrenOf(base.node, base.stored)
     .flatMap(([key, , inner]) => (inner === undefined ? [String(key)] : []))
     .filter((name) => fieldIn(variants, name) === undefined && !isPassed(name))
   if (unknown.length + parts.size === 0) return undefined
   // Keep unknown fields only if the union member is unchanged, because the fields of one member have no meaning in
   // another.
-  const kept = (isSameVariant(outline, base.stored, given) ? unknown : []).filter((name) => {
+  const kept = (isSameVariant(node, base.stored, given) ? unknown : []).filter((name) => {
     if (how.computed.has(name) || base.hidden?.includes(name)) return false
     if (!isNamed(name)) return isSame && how.inherits
     return given[name] !== undefined && (isSame || isSpread(name))

@@ -3,9 +3,9 @@
  * schema has written, so such a write is refused. Computed fields are exempt, because the schema is their only source.
  */
 import { CollectionError, type CollectionErrorDetails } from "../../errors/errors.ts"
-import { outputFor, pathOf, type Schema } from "../libraries/Part.ts"
-import type { Outline } from "../structure/Outline.ts"
 import { mayChangeFields, mayTransform } from "../structure/parts.ts"
+import { outputFor, pathOf, type Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { hasNearTime, isBetween } from "../validation/generated.ts"
 import { awaited, type Steps } from "../validation/steps.ts"
 import { inDoubt } from "../validation/validated.ts"
@@ -14,7 +14,7 @@ import { deepCopyOf, takenCopyOf } from "../values/copies.ts"
 import { differenceOf, differencesOf } from "../values/differenceOf.ts"
 import { partAt } from "../values/leaves.ts"
 import { idOf } from "../values/matchElements.ts"
-import { outlineAt, valueAt, without } from "../values/paths.ts"
+import { nodeAtPath, valueAt, without } from "../values/paths.ts"
 import { convertedFieldsOf, skipping } from "./converted.ts"
 import { rewritten } from "./rewritten.ts"
 
@@ -81,10 +81,10 @@ export function* unsettledPathOf(schema: Schema, visible: unknown): Steps<Path |
 }
 
 /** Returns whether a field's own schema has a transform or a fallback, or changes this value by a coercion. */
-function* converts(outline: Outline, value: unknown): Steps<boolean> {
-  for (const { hasTransform, part } of outline()) {
-    if (hasTransform || part?.mayRepair) return true
-    const output = part?.schema && (yield* awaited(outputFor(part.schema, deepCopyOf(value))))
+function* converts(node: SchemaNode, value: unknown): Steps<boolean> {
+  for (const { hasTransform, mayRepair, schema } of node.inputs) {
+    if (hasTransform || mayRepair) return true
+    const output = schema && (yield* awaited(outputFor(schema, deepCopyOf(value))))
     if (output !== undefined && differenceOf(value, output) !== undefined) return true
   }
   return false
@@ -106,9 +106,9 @@ function* changedPathOf(
     const [old, next] = [valueAt(given, path), valueAt(output, path)]
     const isTouched = old === undefined || touched.includes(path[0]!)
     const storedPath = isTouched ? undefined : storedPathOf(before, given, path)
-    const outline = storedPath && outlineAt(schema, given, path)
-    if (storedPath === undefined || outline === undefined) continue
-    const isConverted = yield* converts(outline, old)
+    const node = storedPath && nodeAtPath(schema, given, path)
+    if (storedPath === undefined || node === undefined) continue
+    const isConverted = yield* converts(node, old)
     // The change follows from the touched fields if the schema does not make it without them.
     unchanged ??= { output: yield* outputOf(deepCopyOf(before)) }
     const alone = valueAt(unchanged.output, storedPath)

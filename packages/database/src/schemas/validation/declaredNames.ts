@@ -1,7 +1,8 @@
-import { memoized, type Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
+import { isAny } from "../structure/inputs.ts"
 import { mayReadWholeInput } from "../structure/parts.ts"
+import { memoized, type Schema } from "../tree/Schema.ts"
 import { withBaseOf } from "../values/bases.ts"
 import { orElse } from "../values/compare.ts"
 
@@ -12,11 +13,11 @@ import { orElse } from "../values/compare.ts"
 export const declaredNamesOf: (schema: Schema) => ReadonlySet<string> | null = memoized((schema) => {
   if (mayReadWholeInput(schema)) return null
   const names = new Set<string>()
-  for (const option of inputOutlineOf(schema)?.() ?? []) {
-    if (option.hasTransform === true || option.type === "any") return null
-    if (option.type !== "object") continue
-    if (option.rest !== undefined || option.isLoose === true) return null
-    for (const name of option.fields.keys()) names.add(name)
+  for (const input of knownTreeOf(schema)?.inputs ?? []) {
+    if (input.hasTransform === true || isAny(input)) return null
+    if (input.type !== "object") continue
+    if (input.rest !== undefined || input.isLoose === true) return null
+    for (const name of input.fields.keys()) names.add(name)
   }
   return names.size === 0 ? null : names
 })

@@ -3,8 +3,8 @@
  * the results can tell. A function is random if two calls in the same millisecond give different values.
  */
 import { copyOf } from "../../format/values.ts"
-import { andThen } from "../libraries/Part.ts"
 import type { ValueSource } from "../structure/valueSources.ts"
+import { andThen } from "../tree/Schema.ts"
 import { isEqual, orElse } from "../values/compare.ts"
 import { differenceOf, differencesOf } from "../values/differenceOf.ts"
 import { valueAt } from "../values/paths.ts"

@@ -1,27 +1,27 @@
 /** The top-level fields that a schema states as required in both its input and its output. */
 
-import { memoized, type Schema } from "../libraries/Part.ts"
+import { treeOf } from "../libraries/treeOf.ts"
 import { type Fields, isFields } from "../structure/Fields.ts"
-import type { Output } from "../structure/Output.ts"
-import { statedOutputsOf } from "../structure/statedOutputs.ts"
+import { memoized, type Schema } from "../tree/Schema.ts"
+import type { Form } from "../tree/SchemaNode.ts"
 import { orElse } from "../values/compare.ts"
 
 /**
  * Returns whether an output can be any value. That includes a default and the result of `overwrite`, because zod
  * validates neither.
  */
-const isUnstated = ({ type }: Output): boolean => type === "unknown" || type === "overwritten" || type === "default"
+const isUnstated = ({ type }: Form): boolean => type === "unknown" || type === "overwritten" || type === "default"
 
-const allowsAbsence = (output: Output): boolean =>
+const allowsAbsence = (output: Form): boolean =>
   isUnstated(output) || (output.type === "not required" ? output.absent : output.type) === "undefined"
 
-const isRequired = (outputs: ReadonlyArray<Output> = []): boolean => outputs.length > 0 && !outputs.some(allowsAbsence)
+const isRequired = (outputs: ReadonlyArray<Form> = []): boolean => outputs.length > 0 && !outputs.some(allowsAbsence)
 
-const requiredIn = (outputs: ReadonlyArray<Output>): ReadonlyArray<string> => {
+const requiredIn = (outputs: ReadonlyArray<Form>): ReadonlyArray<string> => {
   if (outputs.some(isUnstated)) return []
   const objects = outputs.filter((one) => one.type === "object")
   const names = [...(objects[0]?.fields.keys() ?? [])]
-  return names.filter((name) => objects.every(({ fields }) => isRequired(fields.get(name)?.())))
+  return names.filter((name) => objects.every(({ fields }) => isRequired(fields.get(name)?.node.outputs)))
 }
 
 /**
@@ -29,7 +29,7 @@ const requiredIn = (outputs: ReadonlyArray<Output>): ReadonlyArray<string> => {
  * even if the getter of a lazy schema does.
  */
 export const requiredFieldsOf = memoized(
-  (schema: Schema): ReadonlyArray<string> => orElse(() => requiredIn(statedOutputsOf(schema)()), [])
+  (schema: Schema): ReadonlyArray<string> => orElse(() => requiredIn(treeOf(schema).outputs), [])
 )
 
 /**

@@ -7,7 +7,7 @@
  * Only a reading of the clock may differ between two runs. A third run, on the input again, tells it from a conversion.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec"
-import { pathOf, type Schema, tried } from "../libraries/Part.ts"
+import { pathOf, type Schema, tried } from "../tree/Schema.ts"
 import { deepCopyOf, takenCopyOf } from "../values/copies.ts"
 import { differenceOf, differencesOf } from "../values/differenceOf.ts"
 import { valueAt, withPartsOf } from "../values/paths.ts"

@@ -3,10 +3,18 @@
  * the schema declares. This is deliberately much weaker than a validation. A stored value is an output, which a schema
  * need not accept as input, and programs do work with rows that fail a refinement.
  */
+
 import { expandsBeyond } from "../../format/expansion.ts"
-import type { Schema } from "../libraries/Part.ts"
-import { type BasicType, basicTypeOf, basicTypesOf, type Output, type Outputs } from "../structure/Output.ts"
-import { statedOutputsOf } from "../structure/statedOutputs.ts"
+import { treeOf } from "../libraries/treeOf.ts"
+import type { Schema } from "../tree/Schema.ts"
+import {
+  type BasicType,
+  basicTypeOf,
+  basicTypesOf,
+  type Field,
+  type Form,
+  type SchemaNode
+} from "../tree/SchemaNode.ts"
 import { isEqual } from "../values/compare.ts"
 import type { Path } from "./validated.ts"
 
@@ -22,10 +30,10 @@ export interface TypeMismatch {
  * it anyway.
  */
 export const typeMismatchesIn = (schema: Schema, value: unknown): ReadonlyArray<TypeMismatch> =>
-  expandsBeyond(value) ? [] : mismatchesAt(statedOutputsOf(schema)(), value, [], new Set())
+  expandsBeyond(value) ? [] : mismatchesAt(treeOf(schema).outputs, value, [], new Set())
 
 const mismatchesAt = (
-  outputs: ReadonlyArray<Output>,
+  outputs: ReadonlyArray<Form>,
   value: unknown,
   path: Path,
   parents: Set<unknown>
@@ -39,7 +47,7 @@ const mismatchesAt = (
   }
   const found = basicTypeOf(value)
   const isObject = typeof value === "object" && value !== null
-  const candidates = outputs.filter((one) => one.type === found || (isObject && "isAnyObject" in one))
+  const candidates = outputs.filter((one) => one.type === found || (isObject && one.isAnyObject))
   if (candidates.length === 0) {
     const expected = new Set(basicTypesOf(outputs))
     const isOptional = expected.has("undefined")
@@ -52,7 +60,7 @@ const mismatchesAt = (
   let fewest: ReadonlyArray<TypeMismatch> | undefined
   for (const candidate of withMatchingTags(candidates, value)) {
     const mismatches = partsOf(candidate, value).flatMap(([step, inner, part]) =>
-      mismatchesAt(inner(), part, [...path, step], parents)
+      mismatchesAt(inner.outputs, part, [...path, step], parents)
     )
     if (fewest === undefined || mismatches.length < fewest.length) fewest = mismatches
     if (fewest.length === 0) break
@@ -64,41 +72,39 @@ const mismatchesAt = (
   return outputs.some((one) => one.type === "default" && isEqual(one.make?.(), value)) ? [] : fewest
 }
 
-const isOverwritten = ({ type }: Output): boolean => type === "overwritten"
+const isOverwritten = ({ type }: Form): boolean => type === "overwritten"
 
-const excuses = (output: Output, found: BasicType | undefined): boolean =>
+const excuses = (output: Form, found: BasicType | undefined): boolean =>
   output.type === "not required" ? output.absent === found : isDefaultOf(output, found)
 
 /**
  * Returns whether the output is a default of the found type. Zod does not validate a default, so
  * `z.number().default(NaN)` has NaN as an output.
  */
-const isDefaultOf = (output: Output, found: BasicType | undefined): boolean =>
+const isDefaultOf = (output: Form, found: BasicType | undefined): boolean =>
   output.type === "default" && (found === "undefined" || (output.make && basicTypeOf(output.make())) === found)
 
 /** Returns the members of a union whose literal fields match the value, or all members if none matches. */
-const withMatchingTags = (members: ReadonlyArray<Output>, value: object): ReadonlyArray<Output> => {
+const withMatchingTags = (members: ReadonlyArray<Form>, value: object): ReadonlyArray<Form> => {
   if (members.length === 1) return members
-  const isOtherTag = ([name, outputs]: readonly [string, Outputs]): boolean =>
-    outputs().every((one) => "literal" in one && one.literal !== Reflect.get(value, name))
-  const matching = members.filter((member) => member.type !== "object" || ![...member.fields].some(isOtherTag))
+  const isOtherTag = ({ name, node }: Field): boolean =>
+    node.outputs.every(({ literal = null }) => literal !== null && literal !== Reflect.get(value, name))
+  const matching = members.filter((member) => !member.fields.values().some(isOtherTag))
   return matching.length > 0 ? matching : members
 }
 
-type Child = readonly [step: unknown, outputs: Outputs, part: unknown]
+type Child = readonly [step: unknown, node: SchemaNode, part: unknown]
 
-const partsOf = (output: Output, value: object): ReadonlyArray<Child> => {
-  if (!("rest" in output)) return []
-  if (output.type === "object") {
-    const { fields, rest } = output
+const partsOf = ({ fields, items, rest, type }: Form, value: object): ReadonlyArray<Child> => {
+  if (rest === undefined) return []
+  if (type === "object") {
     // Skip undefined values of other keys, because no key of a record is required.
     const others = Object.entries(value).filter(([name, part]) => part !== undefined && !fields.has(name))
     return [
-      ...Array.from(fields, ([name, outputs]): Child => [name, outputs, Reflect.get(value, name)]),
+      ...Array.from(fields, ([name, { node }]): Child => [name, node, Reflect.get(value, name)]),
       ...others.map(([name, part]): Child => [name, rest, part])
     ]
   }
-  const { items = [], rest, type } = output
   if (type === "map") return Array.from(value as Map<unknown, unknown>, ([key, part]): Child => [key, rest, part])
   return Array.from(value as Iterable<unknown>, (part, i): Child => [i, items[i] ?? rest, part])
 }

@@ -4,11 +4,12 @@
  */
 
 import { copyOf } from "../../format/values.ts"
-import type { Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import type { Fields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { anything, type Outline } from "../structure/Outline.ts"
-import { type Container, hasParts, isContainer, outlinesIn, withElements } from "./leaves.ts"
+import { anything } from "../tree/nodeOf.ts"
+import type { Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
+import { type Container, childNodesIn, hasParts, isContainer, withElements } from "./leaves.ts"
 
 export interface Source {
   readonly schema: Schema
@@ -20,7 +21,7 @@ export interface Source {
 
 export interface Base {
   readonly stored: unknown
-  readonly outline: Outline
+  readonly node: SchemaNode
   readonly source: Source
   /** The fields of `stored` that the read has left out. */
   readonly hidden?: ReadonlyArray<string>
@@ -54,7 +55,7 @@ class OwnCarrier extends Existing {
  * All copies of the package use one class, because a row that one copy has read can be written through another.
  * Increase the number whenever `Base` or anything in it changes.
  */
-const key = Symbol.for("reefkv/bases/2")
+const key = Symbol.for("reefkv/bases/3")
 const holder: typeof globalThis & { [key]?: typeof OwnCarrier } = globalThis
 holder[key] ??= OwnCarrier
 const Carrier = holder[key]
@@ -62,20 +63,16 @@ const Carrier = holder[key]
 export const { baseOf } = Carrier
 
 /** Gives each object in the value its base, and returns the copy of the whole value. */
-export const attachBases = (
-  source: Source,
-  value: unknown,
-  outline = inputOutlineOf(source.schema) ?? anything
-): unknown => {
+export const attachBases = (source: Source, value: unknown, node = knownTreeOf(source.schema) ?? anything): unknown => {
   if (!hasParts(value)) return copyOf(value)
-  let outlineAt: ReturnType<typeof outlinesIn> | undefined
+  let nodeAt: ReturnType<typeof childNodesIn> | undefined
   const stored = mapObjects(value, (part, at) => {
-    if (outline === anything || !hasParts(part)) return attachBases(source, part, anything)
-    outlineAt ??= outlinesIn(outline, value)
-    return attachBases(source, part, outlineAt(at) ?? anything)
+    if (node === anything || !hasParts(part)) return attachBases(source, part, anything)
+    nodeAt ??= childNodesIn(node, value)
+    return attachBases(source, part, nodeAt(at) ?? anything)
   })
   // The object may already have a base, because a migration can return the same constant for each row.
-  if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, outline, source })
+  if (!baseOf(value) && Object.isExtensible(value)) new Carrier(value, { stored, node, source })
   return stored
 }
 

@@ -1,7 +1,9 @@
 /** Divides values into their parts. */
 
 import { type Fields, isFields } from "../structure/Fields.ts"
-import { anything, elementIn, fieldIn, isOpen, type Outline, variantsOf } from "../structure/Outline.ts"
+import { elementIn, fieldIn, isOpen, variantsOf } from "../structure/inputs.ts"
+import { anything } from "../tree/nodeOf.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { contentOf, orElse } from "./compare.ts"
 
 export type Container = Array<unknown> | Set<unknown> | Map<unknown, unknown>
@@ -26,39 +28,39 @@ export const partAt = (value: unknown, key: unknown): unknown => {
 }
 
 /**
- * A direct part of a value, with its key and its outline. The outline is undefined for a field that the schema does not
+ * A direct part of a value, with its key and its node. The node is undefined for a field that the schema does not
  * know.
  */
-export type Child = readonly [key: unknown, part: unknown, outline: Outline | undefined]
+export type Child = readonly [key: unknown, part: unknown, node: SchemaNode | undefined]
 
-/** Returns a function that finds the outline of a part of `value`, by the name of its field or by its position. */
-export const outlinesIn = (outline: Outline, value: Container | Fields): ((at: string | number) => Child[2]) => {
+/** Returns a function that finds the node of a part of `value`, by the name of its field or by its position. */
+export const childNodesIn = (node: SchemaNode, value: Container | Fields): ((at: string | number) => Child[2]) => {
   if (isFields(value)) {
-    const variants = isOpen(outline) ? [] : variantsOf(outline, value)
+    const variants = isOpen(node) ? [] : variantsOf(node, value)
     return (name) => (variants.length === 0 ? anything : fieldIn(variants, String(name)))
   }
   const type = value instanceof Map ? "map" : value instanceof Set ? "set" : "array"
-  return (position) => elementIn(outline, type, Number(position))
+  return (position) => elementIn(node, type, Number(position))
 }
 
-export const childrenOf = (outline: Outline, value: unknown): Array<Child> => {
+export const childrenOf = (node: SchemaNode, value: unknown): Array<Child> => {
   if (!hasParts(value)) return []
-  const outlineAt = outlinesIn(outline, value)
-  if (isFields(value)) return Object.keys(value).map((name) => [name, value[name], outlineAt(name)])
-  if (value instanceof Map) return Array.from(value, ([key, part], i) => [key, part, outlineAt(i)])
-  return partsOf(value).map((part, i) => [i, part, outlineAt(i)])
+  const nodeAtPath = childNodesIn(node, value)
+  if (isFields(value)) return Object.keys(value).map((name) => [name, value[name], nodeAtPath(name)])
+  if (value instanceof Map) return Array.from(value, ([key, part], i) => [key, part, nodeAtPath(i)])
+  return partsOf(value).map((part, i) => [i, part, nodeAtPath(i)])
 }
 
 /**
  * Returns a fingerprint of a value, for use as a Map key. Equal values have the same fingerprint, whatever the order of
- * their fields. A date equals its JSON string, because a date comes back from a browser in that form. If an outline is
+ * their fields. A date equals its JSON string, because a date comes back from a browser in that form. If a node is
  * given, unknown fields are ignored. A value with a cycle has the empty fingerprint.
  */
-export const printOf = (value: unknown, outline = anything): string => orElse(() => print(value, outline), "")
+export const printOf = (value: unknown, node = anything): string => orElse(() => print(value, node), "")
 
-const print = (value: unknown, outline: Outline): string => {
+const print = (value: unknown, node: SchemaNode): string => {
   if (!hasParts(value)) return contentOf(value instanceof Date ? value.toJSON() : value)
-  const parts = childrenOf(outline, value).flatMap(([key, part, inner]) =>
+  const parts = childrenOf(node, value).flatMap(([key, part, inner]) =>
     inner === undefined || part === undefined ? [] : [contentOf(key) + print(part, inner)]
   )
   return `(${parts.sort().join()})`

@@ -1,11 +1,12 @@
 /** Follows a path of `differencesOf` through a value or a schema. */
 
-import type { Schema } from "../libraries/Part.ts"
+import { knownTreeOf } from "../libraries/treeOf.ts"
 import { isFields } from "../structure/Fields.ts"
-import { inputOutlineOf } from "../structure/inputOutlineOf.ts"
-import { anything, type Outline } from "../structure/Outline.ts"
+import { anything } from "../tree/nodeOf.ts"
+import type { Schema } from "../tree/Schema.ts"
+import type { SchemaNode } from "../tree/SchemaNode.ts"
 import { deepCopyOf } from "./copies.ts"
-import { hasParts, outlinesIn, partAt } from "./leaves.ts"
+import { childNodesIn, hasParts, partAt } from "./leaves.ts"
 
 type Path = ReadonlyArray<unknown>
 
@@ -35,8 +36,8 @@ export const withPartsOf = (value: unknown, other: unknown, paths: ReadonlyArray
 }
 
 /** Returns what the schema takes as input at this path of the value, or undefined if it declares no such field. */
-export const outlineAt = (schema: Schema, value: unknown, path: Path): Outline | undefined =>
-  path.reduce<Outline | undefined>((outline, step, at) => {
+export const nodeAtPath = (schema: Schema, value: unknown, path: Path): SchemaNode | undefined =>
+  path.reduce<SchemaNode | undefined>((node, step, at) => {
     const holder = valueAt(value, path.slice(0, at))
-    return outline && (hasParts(holder) ? outlinesIn(outline, holder)(String(step)) : anything)
-  }, inputOutlineOf(schema) ?? anything)
+    return node && (hasParts(holder) ? childNodesIn(node, holder)(String(step)) : anything)
+  }, knownTreeOf(schema) ?? anything)
