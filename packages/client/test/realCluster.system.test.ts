@@ -174,56 +174,60 @@ describe("three real stores", () => {
     120_000
   )
 
-  test("a watch has every change once, in order, through splits and ten changes of leaders", async () => {
-    const { cluster, stop } = await start(3, { apiVersion: "V1" })
-    const kv = await connect(cluster.address, { attemptTimeoutMs: 1_000 })
-    const watch = kv.watch()
-    await watch.ready
-    const received = new Map<string, Array<string>>()
-    const reading = (async () => {
-      let newest = 0n
-      for await (const { key, revision, value } of watch) {
-        if (toText(key) === "the end") break
-        expect(revision >= newest).toBe(true)
-        newest = revision
-        const values = received.get(toText(key)) ?? []
-        received.set(toText(key), values)
-        values.push(toText(value ?? new Uint8Array()))
+  huntTest(
+    "a watch has every change once, in order, through splits and ten changes of leaders",
+    async () => {
+      const { cluster, stop } = await start(3, { apiVersion: "V1" })
+      const kv = await connect(cluster.address, { attemptTimeoutMs: 1_000 })
+      const watch = kv.watch()
+      await watch.ready
+      const received = new Map<string, Array<string>>()
+      const reading = (async () => {
+        let newest = 0n
+        for await (const { key, revision, value } of watch) {
+          if (toText(key) === "the end") break
+          expect(revision >= newest).toBe(true)
+          newest = revision
+          const values = received.get(toText(key)) ?? []
+          received.set(toText(key), values)
+          values.push(toText(value ?? new Uint8Array()))
+        }
+      })()
+      const written = new Map<string, Array<string>>()
+      let stopped = false
+      const writers = Array.from({ length: 6 }, async (_, writer) => {
+        const key = `k${writer}`
+        const values: Array<string> = []
+        written.set(key, values)
+        while (!stopped) {
+          const value = `${values.length}`
+          await kv.transaction((tx) => tx.put(key, value))
+          values.push(value)
+        }
+      })
+      const { scheduler } = cluster
+      const changed = (wanted: Parameters<typeof untilRegions>[1]) => Effect.runPromise(untilRegions(cluster, wanted))
+      await Effect.runPromise(scheduler.splitRegions(["k2", "k4"].map((key) => encodeMemcomparable(toBytes(key)))))
+      await changed(({ length }) => length === 3)
+      for (let changes = 0; changes < 10; changes++) {
+        const regions = await changed((all) =>
+          all.every(({ leader, pendingPeers }) => leader !== undefined && pendingPeers.length === 0)
+        )
+        const { leader, region } = regions[changes % regions.length] ?? {}
+        const to = region?.peers.find(({ storeId }) => storeId !== leader?.storeId)
+        if (region === undefined || to === undefined) throw new Error("a region without a second replica")
+        const move = scheduler.addOperator({ kind: "transfer-leader", regionId: region.id, toStoreId: to.storeId })
+        await Effect.runPromise(move)
+        await changed((all) => all.some((one) => one.region?.id === region.id && one.leader?.storeId === to.storeId))
       }
-    })()
-    const written = new Map<string, Array<string>>()
-    let stopped = false
-    const writers = Array.from({ length: 6 }, async (_, writer) => {
-      const key = `k${writer}`
-      const values: Array<string> = []
-      written.set(key, values)
-      while (!stopped) {
-        const value = `${values.length}`
-        await kv.transaction((tx) => tx.put(key, value))
-        values.push(value)
-      }
-    })
-    const { scheduler } = cluster
-    const changed = (wanted: Parameters<typeof untilRegions>[1]) => Effect.runPromise(untilRegions(cluster, wanted))
-    await Effect.runPromise(scheduler.splitRegions(["k2", "k4"].map((key) => encodeMemcomparable(toBytes(key)))))
-    await changed(({ length }) => length === 3)
-    for (let changes = 0; changes < 10; changes++) {
-      const regions = await changed((all) =>
-        all.every(({ leader, pendingPeers }) => leader !== undefined && pendingPeers.length === 0)
-      )
-      const { leader, region } = regions[changes % regions.length] ?? {}
-      const to = region?.peers.find(({ storeId }) => storeId !== leader?.storeId)
-      if (region === undefined || to === undefined) throw new Error("a region without a second replica")
-      const move = scheduler.addOperator({ kind: "transfer-leader", regionId: region.id, toStoreId: to.storeId })
-      await Effect.runPromise(move)
-      await changed((all) => all.some((one) => one.region?.id === region.id && one.leader?.storeId === to.storeId))
-    }
-    stopped = true
-    await Promise.all(writers)
-    await kv.transaction((tx) => tx.put("the end", ""))
-    await reading
-    expect(Object.fromEntries([...received].sort())).toEqual(Object.fromEntries([...written].sort()))
-    await kv.close()
-    await stop()
-  }, 120_000)
+      stopped = true
+      await Promise.all(writers)
+      await kv.transaction((tx) => tx.put("the end", ""))
+      await reading
+      expect(Object.fromEntries([...received].sort())).toEqual(Object.fromEntries([...written].sort()))
+      await kv.close()
+      await stop()
+    },
+    120_000
+  )
 })

@@ -5,6 +5,7 @@ import { makeMemoryArchive, openLocation, readTimeline } from "@reefkv/backup"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { connect, open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { startMs, virtualStore } from "../virtualStore.ts"
 import { dayMs, openStore, startWriter, until } from "../writerWorld.ts"
 import { following, rowsIn } from "./archiveChecks.ts"
@@ -81,7 +82,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "three nodes obey their old keys and keep, and complete the archive if they stop at once",
   async () => {
     await using programs = makePrograms()

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { connect, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { makePrograms } from "./programs.ts"
 
 const timeoutMs = 180_000
@@ -52,7 +53,7 @@ const startNode = async (programs, peers: ReadonlyArray<string>, i: number, flag
   return node
 }
 
-test(
+huntTest(
   "three nodes stop one after the other under load: all exit with 0, and the archive has every write",
   async () => {
     await using programs = makePrograms()

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { following, rowsIn, statusWith } from "./archiveChecks.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"
@@ -124,7 +125,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "a new cluster does not open beside an archive with data, unless it restores it",
   async () => {
     await using programs = makePrograms()

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { awaitCondition, awaitReplicated, startCluster } from "@reefkv/node/testing"
+import { huntTest } from "../../../../scripts/sample.ts"
 import { runAt } from "../support/runCtl.ts"
 
 const testTimeoutMs = 120_000
@@ -31,7 +32,7 @@ test(
   testTimeoutMs
 )
 
-test(
+huntTest(
   "a store that has lost its disk is replaced at the same address, with no fourth store",
   async () => {
     await using cluster = await startCluster({

@@ -6,6 +6,7 @@ import { connect } from "@reefkv/client"
 import { StoreEvents } from "@reefkv/core"
 import { filesIn, makeCertificateSet } from "@reefkv/rpc"
 import { Effect, Exit, Fiber, Logger, Scope } from "effect"
+import { huntTest } from "../../../../scripts/sample.ts"
 import { startNode } from "../../src/node/startNode.ts"
 import { awaitCondition } from "../../src/testing/awaitCondition.ts"
 import { directoryBytes } from "../../src/testing/directoryBytes.ts"
@@ -73,51 +74,55 @@ const awaitReplicasOn = (at, nodes) =>
   })
 
 describe.skipIf(process.platform !== "linux")("nodes", () => {
-  test.concurrent("a wiped node comes back by itself, and a later node takes the seat of one that is gone", async () => {
-    await using machines = makeMachines()
-    const { directoryOf, start, stop } = machines
-    const peers = [1, 2, 3]
-    const nodes = await Promise.all(peers.map((machine) => start(machine, peers)))
-    await awaitReplicasOn(1, nodes)
-    await using kv = await connect(addressOf(1), { apiVersion: "V2" })
-    await kv.transaction((tx) => tx.put("key", "value"))
+  huntTest.concurrent(
+    "a wiped node comes back by itself, and a later node takes the seat of one that is gone",
+    async () => {
+      await using machines = makeMachines()
+      const { directoryOf, start, stop } = machines
+      const peers = [1, 2, 3]
+      const nodes = await Promise.all(peers.map((machine) => start(machine, peers)))
+      await awaitReplicasOn(1, nodes)
+      await using kv = await connect(addressOf(1), { apiVersion: "V2" })
+      await kv.transaction((tx) => tx.put("key", "value"))
 
-    await stop(1)
-    rmSync(directoryOf(1), { recursive: true })
-    const wiped = await start(1, peers)
-    expect(wiped.clusterId).toBe(nodes[0].clusterId)
-    await awaitReplicasOn(1, [wiped, nodes[1], nodes[2]])
-    await awaitVoters(1, peers)
+      await stop(1)
+      rmSync(directoryOf(1), { recursive: true })
+      const wiped = await start(1, peers)
+      expect(wiped.clusterId).toBe(nodes[0].clusterId)
+      await awaitReplicasOn(1, [wiped, nodes[1], nodes[2]])
+      await awaitVoters(1, peers)
 
-    await start(4, [1])
-    await awaitVoters(4, peers)
-    await stop(1)
-    await awaitVoters(4, [2, 3, 4])
-    // Its only peer is gone.
-    await stop(4)
-    await start(4, [1])
-    const back = await start(1, peers)
-    expect(back.store.storeId).toBe(wiped.store.storeId)
-    await awaitVoters(1, [2, 3, 4])
-    await awaitCondition("the old member is a standby", async () => {
-      const metrics = await textAt(1, "/metrics")
-      return (
-        (!metrics.includes('members{state="voter"}') &&
-          (await fetch(`http://${addressOf(1)}/ready`, { proxy: false })).ok) ||
-        undefined
+      await start(4, [1])
+      await awaitVoters(4, peers)
+      await stop(1)
+      await awaitVoters(4, [2, 3, 4])
+      // Its only peer is gone.
+      await stop(4)
+      await start(4, [1])
+      const back = await start(1, peers)
+      expect(back.store.storeId).toBe(wiped.store.storeId)
+      await awaitVoters(1, [2, 3, 4])
+      await awaitCondition("the old member is a standby", async () => {
+        const metrics = await textAt(1, "/metrics")
+        return (
+          (!metrics.includes('members{state="voter"}') &&
+            (await fetch(`http://${addressOf(1)}/ready`, { proxy: false })).ok) ||
+          undefined
+        )
+      })
+      // The next leader learns the leaders of all regions at once, not with their next heartbeats.
+      await fetch(`http://${addressOf(2)}/pd/api/v1/leader/resign`, { method: "POST", proxy: false })
+      await awaitCondition(
+        "each region has a leader",
+        async () => (await api(2, "regions")).regions.every(({ leader }) => leader?.id > 0) || undefined
       )
-    })
-    // The next leader learns the leaders of all regions at once, not with their next heartbeats.
-    await fetch(`http://${addressOf(2)}/pd/api/v1/leader/resign`, { method: "POST", proxy: false })
-    await awaitCondition(
-      "each region has a leader",
-      async () => (await api(2, "regions")).regions.every(({ leader }) => leader?.id > 0) || undefined
-    )
-    await using later = await connect(addressOf(1), { apiVersion: "V2" })
-    for (const client of [kv, later]) {
-      expect(`${Buffer.from(await client.transaction((tx) => tx.get("key")))}`).toBe("value")
-    }
-  }, 120_000)
+      await using later = await connect(addressOf(1), { apiVersion: "V2" })
+      for (const client of [kv, later]) {
+        expect(`${Buffer.from(await client.transaction((tx) => tx.get("key")))}`).toBe("value")
+      }
+    },
+    120_000
+  )
 
   test.concurrent("nodes go on at new addresses and at each other's, and a running client follows", async () => {
     await using machines = makeMachines()
