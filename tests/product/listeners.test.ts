@@ -25,7 +25,7 @@ test("connect refuses a token without tls, and does not ask for the token", asyn
   }
 })
 
-test("insecure reaches the node, but is not among the flags that a process of 0.13 compares", () => {
+test("insecure reaches the node, but is not among the flags that its users compare", () => {
   const cluster = { host: "127.0.0.1", peers: "127.0.0.1" }
   const flags = nodeFlags("app.db", { ...cluster, insecure: true })
   expect(flags["security.insecure"]).toBe("true")

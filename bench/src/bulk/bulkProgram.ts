@@ -74,7 +74,6 @@ const work: Record<BulkCase, () => Promise<unknown>> = {
   "delete-prefix": () => table.list({ prefix }).delete(),
   "delete-index": () => table.by("status", "paid").delete(),
   "clear-prefix": () => table.clear({ prefix }),
-  // Release 0.13 warns of the option, and chooses its batches itself.
   update: () => table.by("status", "paid").patch({ status: "done" }, { batchSize: updatedRows }),
   expiry: async () => {
     // The cleanup deletes the expiry entry with the latest time last; see docs/internals/formats.md.

@@ -1,5 +1,5 @@
 /**
  * The `request_source` of a read whose timestamp was supplied by the program, and may therefore be in the future. TiKV
- * and older releases treat it as a mere label.
+ * treats it as a mere label.
  */
 export const GIVEN_SOURCE = "external_reefkv_given"

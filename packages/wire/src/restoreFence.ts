@@ -1,6 +1,6 @@
 /**
  * The `request_source` of a restore's raw writes. It names the scheduler's record that fences the restore, and the text
- * that the record has until another restore takes over. TiKV and release 0.13 treat it as a mere label.
+ * that the record has until another restore takes over. TiKV treats it as a mere label.
  */
 const prefix = "external_reefkv_restore "
 

@@ -40,15 +40,15 @@ const fill = ({ raw }) =>
     ])
   )
 
-/** The store with a count of the raw bytes that the writer reads. With `isOld`, it answers as a store of 0.13 does. */
-const watched = (store, { isOld = false } = {}) => {
+/** The store with a count of the raw bytes that the writer reads. With `isSilent`, it neither reports nor lists raw writes. */
+const watched = (store, { isSilent = false } = {}) => {
   const { data } = store.endpoint
   const seen = { bytes: 0 }
   const counting = (kind) => ({
     ...kind,
     block: (range, timestamp, since) =>
       Effect.map(
-        kind.block(range, timestamp, since && { ...since, ...(isOld && { wantsRawChanges: false }) }),
+        kind.block(range, timestamp, since && { ...since, ...(isSilent && { wantsRawChanges: false }) }),
         (block) => {
           seen.bytes += block.items.length
           return block
@@ -64,7 +64,7 @@ const watched = (store, { isOld = false } = {}) => {
   return {
     ...store,
     seen,
-    endpoint: { ...store.endpoint, data: { ...data, kinds, ...(isOld && { openCommitFeed: silent }) } }
+    endpoint: { ...store.endpoint, data: { ...data, kinds, ...(isSilent && { openCommitFeed: silent }) } }
   }
 }
 
@@ -90,13 +90,13 @@ test(
   })
 )
 
-for (const isOld of [false, true]) {
-  const stores = isOld ? "a store that cannot report them" : "a store that reports them"
+for (const isSilent of [false, true]) {
+  const stores = isSilent ? "a store that cannot report them" : "a store that reports them"
   test(
     `raw writes of ${stores} reach the archive within a second, without a flush`,
     inWorld(function* ({ archive, store }) {
       yield* store.raw.put("r", "first")
-      yield* (yield* startWriter(watched(store, { isOld }), archive)).flush
+      yield* (yield* startWriter(watched(store, { isSilent }), archive)).flush
       for (const value of ["a", "b", "c"]) {
         yield* Effect.sleep(20_100)
         yield* store.raw.put("r", "overwritten at once")
@@ -111,7 +111,7 @@ for (const isOld of [false, true]) {
   test(
     `a flush uploads only the changed raw keys of ${stores}`,
     inWorld(function* ({ archive, store: plain }) {
-      const store = watched(plain, { isOld })
+      const store = watched(plain, { isSilent })
       yield* fill(store)
       let writer = yield* startWriter(store, archive)
       yield* writer.flush
@@ -132,7 +132,7 @@ for (const isOld of [false, true]) {
         yield* change
         yield* writer.flush
         expect(storedBytes(archive) - before).toBeLessThan(3_000)
-        if (!isOld) expect(store.seen.bytes).toBeLessThan(1_000)
+        if (!isSilent) expect(store.seen.bytes).toBeLessThan(1_000)
         expect(yield* rawKeysIn(archive)).toEqual(yield* entriesOf(store))
       }
     })
@@ -206,7 +206,7 @@ test(
 )
 
 test(
-  "raw writes during a new base survive it and the merge of the log, whose format 0.13 refuses",
+  "raw writes during a new base survive it and the merge of the log, which has format 3",
   inWorld(function* ({ archive, skip, store }) {
     let isSlow = false
     const slow = gated(archive, (name) => isSlow && name.endsWith("manifest.json"))
@@ -235,7 +235,7 @@ test(
 test(
   "a value that is changed back after a new base has read it reaches the archive, also from a store without lists",
   inWorld(function* ({ archive, block, store: plain }) {
-    const store = watched(plain, { isOld: true })
+    const store = watched(plain, { isSilent: true })
     let isSlow = false
     const slow = gated(archive, (name) => isSlow && name.endsWith("manifest.json"))
     // With this interval, the writer does not poll while the base is written.
@@ -257,7 +257,7 @@ test(
 test(
   "a write to another column family during a comparison is found by the next flush",
   inWorld(function* ({ archive, store: plain }) {
-    const store = watched(plain, { isOld: true })
+    const store = watched(plain, { isSilent: true })
     const locks = []
     let onRead = Effect.void
     const family = {

@@ -356,7 +356,7 @@ test.skipIf(!hasCommit(previousRelease.commit))(
     }
     const before = directoryBytes(files.root)
     const program = `
-    const { open } = await import("@reefkv/client")
+    const { open } = await import("@reefkv/embedded")
     const { Effect, Layer } = await import("effect")
     const { engineFactory } = await import(${JSON.stringify(join(released, "packages/engine-sqlite/src/index.ts"))})
     const show = (opening) => opening.then(() => console.log("opened"), (error) => console.log(error.message))

@@ -59,7 +59,7 @@ test("a half-restored keyspace refuses programs and ctl until it is given up, an
   expect([await early.in(users).get(1), await other.in(users).get(1)]).toEqual(["ada", "other"])
 }, 120_000)
 
-test("a store refuses the raw batch of a replaced restore, and a restore of 0.13 needs a confirmation", async () => {
+test("a store refuses the raw batch of a replaced restore, and an unfenced restore needs a confirmation", async () => {
   await using workplace = makeWorkplace()
   const folder = await makeBackup(join(workplace.directory, "backup"))
   const scope = Scope.makeUnsafe()
@@ -79,8 +79,8 @@ test("a store refuses the raw batch of a replaced restore, and a restore of 0.13
 
   await using db = await connect(address, { apiVersion: "V2" })
   const journal = await Effect.runPromise(endpoint.records.get("restore"))
-  const { isFenced: _, ...ofPreviousRelease } = JSON.parse(journal)
-  await Effect.runPromise(endpoint.records.set("restore", JSON.stringify(ofPreviousRelease)))
+  const { isFenced: _, ...unfenced } = JSON.parse(journal)
+  await Effect.runPromise(endpoint.records.set("restore", JSON.stringify(unfenced)))
   await expect(db.restore(folder)).rejects.toThrow("previousEnded: true")
   await expect(db.restore(folder, { previousEnded: "false" })).rejects.toThrow("must be a boolean")
   // The confirmed restore is interrupted too, and the third one needs no confirmation.

@@ -1,8 +1,8 @@
 /** A restore that is only paused while another one replaces it. */
 import { expect, test } from "bun:test"
 import { join } from "node:path"
-import { backUp, embeddedEndpoint, PreviousEnded, restore } from "@reefkv/backup"
-import { encode, fenceSource, kvrpcpb, metapb, tikvpb } from "@reefkv/wire"
+import { backUp, PreviousEnded, restore } from "@reefkv/backup"
+import { encode, fenceSource, kvrpcpb, tikvpb } from "@reefkv/wire"
 import { Effect, Fiber, Latch } from "effect"
 import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { begunWrite } from "../../../packages/embedded/src/sharing/owner/recordedWrites.ts"
@@ -50,7 +50,7 @@ const openShared = Effect.fnUntraced(function* (directory: string) {
 })
 
 /** The target, as if its stores could not check a fence. It does not wait for other programs, because there are none. */
-const unfenced = (endpoint) => ({ ...endpoint, checksFence: Effect.succeed(false), mayHaveLeases: undefined })
+const unfenced = (endpoint) => ({ ...endpoint, checksFence: false, mayHaveLeases: undefined })
 
 test(
   "the owner of a directory refuses the raw batch of a guest's replaced restore",
@@ -105,8 +105,8 @@ test(
 test.each([
   ["raw keys", "raw", "other", false, true],
   ["no raw keys", "txn", "other", false, false],
-  ["raw keys, by 0.13", "raw", "other", true, true],
-  ["the same backup, by 0.13", "txn", "first", true, false]
+  ["raw keys, with a journal of 0.13", "raw", "other", true, true],
+  ["the same backup, with a journal of 0.13", "txn", "first", true, false]
 ])("without a fence, a backup without raw keys meets a paused restore of %s", (_, kind, second, isOld, isRefused) =>
   inFolder(function* (root: string) {
     const first = yield* makeBackup(join(root, "first"), kind)
@@ -121,17 +121,6 @@ test.each([
     if (isRefused) expect((yield* Effect.flip(replace)).message).toContain("--previous-ended")
     expect(yield* Effect.provideService(replace, PreviousEnded, isRefused)).toMatchObject({ keys: 1 })
   })()
-)
-
-test(
-  "an owner that names no release, like 0.13, does not count as checking the fence",
-  inFolder(function* () {
-    const store = yield* openStore()
-    const allStores = () => Effect.succeed([metapb.Store.create({ id: 1, address: "in process" })])
-    const parts = store.embedded.parts.map((part) => ({ ...part, pd: { ...part.pd, allStores } }))
-    const old = yield* embeddedEndpoint(store, { ...store.embedded, parts })
-    expect([yield* store.endpoint.checksFence, yield* old.checksFence]).toEqual([true, false])
-  })
 )
 
 test(

@@ -93,7 +93,7 @@ const dropping = program((a) => ({ a }), { unique: ["a"], migrations: [{ drop: [
 const beforeDrop = { ...first, searched: ["a"] }
 const previous = (one: Program): Program => ({ ...one, isPrevious: true })
 
-/** Deploys beside programs on the previous release. Such a program cannot have the steps rename and drop. */
+/** Deploys beside programs on the previous release. */
 export const mixedDeploys: ReadonlyArray<Deploy> = [
   ...reversible("the step rename", previous(first), renamedByStep),
   ...reversible("the step drop", previous(beforeDrop), dropping),

@@ -23,7 +23,7 @@ describe.skipIf(!hasCommit(previousRelease.commit))(`beside ${previousRelease.ve
         const table = previous.process(100).in(programs[1].define(previous.library))
         expect(await table.getBy("a", 2)).toEqual([[1], { a: 2, b: 1 }])
         for (const write of [() => table.insert(2, { a: 9 }), () => table.delete(1)])
-          await expect(write()).rejects.toThrow("reefkv_refuses_writes")
+          await expect(write()).rejects.toMatchObject({ reason: "other-shape" })
         checks += 1
       }
       return world.store.transaction(...args)

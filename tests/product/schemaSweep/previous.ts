@@ -8,7 +8,7 @@ const load = async () => {
   const from = (path: string) => import(join(checkout, "packages", path))
   // Virtual time does not wait for an import.
   await (await from("database/src/database/loadChanges.ts")).loadChanges()
-  const { makeDatabase } = await from("database/src/database/Database.ts")
+  const { makeDatabase } = await from("database/src/database/makeDatabase.ts")
   return { makeDatabase, library: await from("reefkv/src/index.ts") }
 }
 let loading: ReturnType<typeof load> | undefined
@@ -18,15 +18,9 @@ export const loadPrevious = () => (loading ??= load())
 
 export const previousIn = async ({ clock, store }: VirtualStore) => {
   const { library, makeDatabase } = await loadPrevious()
-  // That release knows the views of a transaction by other names.
-  const transaction = (body, options) =>
-    store.transaction(
-      (txn) => body(Object.assign(txn, { frozen: () => txn.frozenView(), unrecorded: () => txn.unrecordedView() })),
-      options
-    )
   const databases: Array<{ close(): Promise<void> }> = []
   const process = (leaseMs: number) => {
-    const db = makeDatabase({ ...store, transaction, close: async () => {} }, { leaseMs, onEvent: () => {}, clock })
+    const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent: () => {}, clock })
     databases.push(db)
     return db
   }

@@ -36,10 +36,7 @@ export const embeddedEndpoint = Effect.fnUntraced(function* (clients: Clients, e
     data,
     isOnlyWriter,
     mayHaveLeases: mayHaveGuests,
-    // An owner that runs 0.13 names no release.
-    checksFence: Effect.map(Effect.flatMap(answerDeadline, pd.allStores), (stores) =>
-      stores.every(({ gitHash }) => gitHash !== "")
-    ),
+    checksFence: true,
     isAlone: Effect.map(mayHaveGuests, (mayHave) => !mayHave && embedded.isOwner?.() === true),
     leftOut: Effect.succeed([]),
     raiseTimestamps: (above) => raiseTimestamps(time, above),

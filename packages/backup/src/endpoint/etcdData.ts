@@ -58,7 +58,7 @@ const verifyRecords = Effect.fnUntraced(
     const message = header?.error?.message ?? ""
     if (message !== "") return yield* new KvError({ reason: "refused", code: codeOfText(message), message })
   },
-  // Skip the check on TiKV's PD and on early releases, which lack this method and keep no digests to verify.
+  // Skip the check on TiKV's PD, which lacks this method and keeps no digests to verify.
   Effect.catchIf(isUnimplemented, () => Effect.void),
   (call) => withRetries(call)
 )

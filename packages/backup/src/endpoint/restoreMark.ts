@@ -4,7 +4,6 @@
  * it.
  */
 import type { KvError } from "@reefkv/client"
-import { isUnimplemented } from "@reefkv/client"
 import { restoreRecordName } from "@reefkv/wire"
 import { Effect, Option, Schema } from "effect"
 import { BackupError } from "../common/BackupError.ts"
@@ -21,7 +20,6 @@ export const restoreMarkName = ({ data }: BackupEndpoint): string => restoreReco
 
 export const readRestoreMark = (endpoint: BackupEndpoint): Effect.Effect<RestoreMark | undefined, KvError> =>
   endpoint.records.get(restoreMarkName(endpoint)).pipe(
-    Effect.catchIf(isUnimplemented, () => Effect.undefined),
     Effect.map((text) =>
       text === undefined
         ? undefined

@@ -15,7 +15,7 @@ import type { LogHead } from "../log/LogObject.ts"
 export const rankOf = (lastNumber: number, openedMs: number, chance: number): string =>
   [lastNumber, openedMs, chance * 1e9].map((part) => String(Math.floor(part)).padStart(14, "0")).join("-")
 
-/** The content of every request. A holder of release 0.13 or earlier would release the archive to a higher rank. */
+/** Sorts before the rank of every database. It is also the content of every request. */
 export const lowestRank = "0"
 
 export const requestName = ({ holder, log, number }: LogHead): string => `handover/${log}-${holder?.turn ?? number}`

@@ -2,7 +2,7 @@
  * Decides when an archive without a complete base backup counts as *abandoned*. Such an archive can restore nothing. If
  * its writer has died, another database must be able to take it over, or no container would ever start again.
  *
- * A writer of release 0.4 or of a cluster cannot be asked whether it is alive, and one file of its base can take many
+ * The writer of a cluster cannot be asked whether it is alive, and one file of its base can take many
  * minutes. The archive therefore counts as abandoned only long after its last sign of activity.
  */
 

@@ -13,7 +13,7 @@
  * it too (storage's fencingRestores.ts). Where stores cannot, only the operator can know that A has ended.
  */
 
-import { isUnimplemented, KvError, restoreLeaseMs } from "@reefkv/client"
+import { KvError, restoreLeaseMs } from "@reefkv/client"
 import { fenceSource, restoreFenceMs } from "@reefkv/wire"
 import { Context, Effect, Option, Random, Schema, Semaphore } from "effect"
 import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
@@ -118,14 +118,10 @@ export interface FoundJournal {
   readonly isFenced?: boolean | undefined
 }
 
-/**
- * Reads the journal and the fence. Returns undefined if the target cannot keep records, because it runs an earlier
- * release.
- */
-export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+/** Reads the journal and the fence. */
+export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { fenceName, journalName } = namesOf(endpoint)
-  const all = yield* Effect.catchIf(endpoint.records.list(journalName), isUnimplemented, () => Effect.undefined)
-  if (all === undefined) return undefined
+  const all = yield* endpoint.records.list(journalName)
   const textOf = (wanted: string) => all.find(({ name }) => name === wanted)?.text
   const text = textOf(journalName)
   const mark = Option.getOrUndefined(decodeSource(text))
@@ -137,11 +133,6 @@ export const findJournalIfKept = Effect.fnUntraced(function* (endpoint: BackupEn
     isFenced: mark?.isFenced
   }
   return found
-})
-
-export const findJournal = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
-  const message = `this ${endpoint.noun} cannot record the progress of a restore from a continuous backup, because an earlier release of ReefKV runs it. Upgrade it, or restore into a directory, back that up, and restore that backup`
-  return (yield* findJournalIfKept(endpoint)) ?? (yield* new BackupError({ message }))
 })
 
 /** Adds a position to sorted ranges. Files finish almost in order, so the ranges stay few for a base of any size. */
@@ -182,11 +173,11 @@ const takeFence = Effect.fnUntraced(function* (
 ) {
   const { checksFence, isAlone, noun, records } = endpoint
   const mayBeOverwritten = hasRawKeys && found.from !== undefined && checksFence !== undefined
-  const isFenced = checksFence !== undefined && (yield* checksFence)
+  const isFenced = checksFence === true
   const isUnsafe = mayBeOverwritten && !(found.isFenced && isFenced)
   if (isUnsafe && !(yield* PreviousEnded) && !(yield* isAlone ?? Effect.succeed(false))) {
     return yield* new BackupError({
-      message: `the ${noun} has an unfinished restore from ${found.from}. If its process is only paused, it can overwrite raw keys later, which TiKV and ReefKV 0.13 cannot prevent. End that process, and run this again with --previous-ended, or in a program with previousEnded: true`
+      message: `the ${noun} has an unfinished restore from ${found.from}. If its process is only paused, it can overwrite raw keys later, because the stores do not check its writes. End that process, and run this again with --previous-ended, or in a program with previousEnded: true`
     })
   }
   const changes = changesOf(isFenced)
@@ -220,7 +211,7 @@ const leaseMargin = 1.1
 /** True unless it is certain that the unfinished restore in `found`, which `next` replaces, writes no raw keys. */
 const mayWriteRawKeys = ({ from, journal }: FoundJournal, next: Journal): boolean => {
   if (journal === undefined) return from !== undefined
-  // 0.13 does not record whether it has raw keys, and a follower can get some later. If `next` restores the same
+  // A journal from before 0.14 lacks `hasRawKeys`, and a follower can get raw keys later. If `next` restores the same
   // backup, it has those raw keys itself.
   const isSameBackup = journal.log === next.log && journal.manual?.sha256 === next.manual?.sha256
   return (
@@ -289,16 +280,3 @@ export const openAbandoned = Effect.fnUntraced(function* (endpoint: BackupEndpoi
   }))
   return { checkFence, source, remove: end([journalName, followsName]) }
 })
-
-/**
- * Makes a journal that exists only in memory, for a target that cannot keep records. The caller saves the progress in a
- * file.
- */
-export const journalInMemory = (first: Journal): OpenJournal => {
-  let current = first
-  const change: OpenJournal["change"] = (changed) =>
-    Effect.sync(() => {
-      current = changed(current)
-    })
-  return { current: () => current, change, checkFence: Effect.void, isTakenOver: () => false, remove: Effect.void }
-}

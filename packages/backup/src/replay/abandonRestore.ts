@@ -19,7 +19,7 @@ import { writeAll } from "../endpoint/clusterData.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
 import { withFence } from "./journaledBase.ts"
-import { findJournalIfKept, openAbandoned } from "./RestoreJournal.ts"
+import { findJournal, openAbandoned } from "./RestoreJournal.ts"
 
 const everything = { start: EMPTY, end: EMPTY }
 
@@ -27,8 +27,8 @@ const notHalfRestored = (noun: string) =>
   new BackupError({ message: `the ${noun} has no unfinished restore, so nothing was deleted` })
 
 export const abandonRestore = Effect.fnUntraced(function* (target: BackupEndpoint) {
-  const found = yield* findJournalIfKept(target)
-  if (found?.from === undefined) return yield* notHalfRestored(target.noun)
+  const found = yield* findJournal(target)
+  if (found.from === undefined) return yield* notHalfRestored(target.noun)
   const journal = yield* openAbandoned(target, found, found.from)
   const { data } = target
   // The keys of etcd's API stay, because other programs may have written them.

@@ -12,7 +12,6 @@ import { hasDatabase, openStage } from "@reefkv/embedded/tools"
 import { Effect } from "effect"
 import { type Base, checkBase } from "../base/readBase.ts"
 import { checkTarget, firstKeyOf, hasRawKeys, type RestoredPart, refuseUnlessEmpty } from "../base/restoreBase.ts"
-import { BackupError } from "../common/BackupError.ts"
 import { isFolder } from "../common/location.ts"
 import type { BackupEndpoint, ShownProgress } from "../endpoint/BackupEndpoint.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
@@ -23,25 +22,14 @@ import { openDownloads } from "./Downloads.ts"
 import { finishedFirst, inStage } from "./inStage.ts"
 import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
 import { openJournalFile, readJournalFile } from "./progressFile.ts"
-import {
-  type FoundJournal,
-  findJournalIfKept,
-  type Journal,
-  journalInMemory,
-  manualJournal,
-  openJournal,
-  withPosition
-} from "./RestoreJournal.ts"
+import { findJournal, type Journal, manualJournal, openJournal, withPosition } from "./RestoreJournal.ts"
 
 export interface RestoreOptions {
   /** A folder, or `s3://bucket/prefix`. */
   readonly folder: string
   readonly access?: Access | undefined
   readonly jobs: number
-  /**
-   * The folder for a progress file. A target that cannot keep records needs such a file, and uses the backup's folder
-   * by default.
-   */
+  /** The folder of a progress file, which early releases have written instead of a record of the target. */
   readonly progressDir?: string | undefined
   readonly progressOf: (label: string, step: "check-base" | "base") => ShownProgress
 }
@@ -67,39 +55,17 @@ const withParts = (journal: Journal, [{ manifest }]: Base, parts: ReadonlyArray<
   return { ...journal, files, otherKeys }
 }
 
-/**
- * Opens the journal, or returns undefined if the target cannot keep records. That includes a directory whose owning
- * process runs an earlier release, which lists no records and refuses to write them.
- */
-const openIfKept = (
-  target: BackupEndpoint,
-  found: FoundJournal | undefined,
-  first: Journal,
-  hasKeys: boolean,
-  base: Base
-) =>
-  found === undefined
-    ? Effect.undefined
-    : Effect.catchIf(
-        openJournal(target, found, first, hasRawKeys(base), hasKeys || found.from !== undefined),
-        ({ reason }) => reason === "refused" && target.noun === "database" && target.loader === undefined,
-        (error) =>
-          Effect.flatMap(findJournalIfKept(target), (now) =>
-            now?.fence === "" ? Effect.undefined : Effect.fail(error)
-          )
-      )
-
 const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, options: RestoreOptions) {
   const { folder, jobs, progressOf } = options
   const [{ archive, manifest, sha256 }] = base
-  const found = yield* findJournalIfKept(target)
-  const own = found?.journal?.manual?.sha256 === sha256 ? found.journal : undefined
+  const found = yield* findJournal(target)
+  const own = found.journal?.manual?.sha256 === sha256 ? found.journal : undefined
   const recorded = yield* stillValid(target, own)
   const progressDir = options.progressDir ?? (isFolder(folder) ? folder : undefined)
   const path = progressDir && join(progressDir, `restore-${target.clusterId}.jsonl`)
   const plan = { backup: sha256, keyspace: target.data.form.keyspace?.name ?? "" }
   const hasKeys = target.loader === undefined && (yield* firstKeyOf(target)) !== undefined
-  const isOfOther = found?.from !== undefined && own === undefined
+  const isOfOther = found.from !== undefined && own === undefined
   // Look for a progress file even without `progressDir`, because earlier releases wrote it for every restore from a
   // folder. The target's own record comes first, because the file is ahead of a target that was put back.
   const needsFile = hasKeys && !isOfOther && recorded === undefined
@@ -107,7 +73,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   // A target with keys is accepted only to resume this restore. Without keys, another unfinished restore is simply
   // replaced.
   if (hasKeys && recorded === undefined && inFile === undefined) {
-    yield* found?.from === undefined ? refuseUnlessEmpty(target) : halfRestored(target, { from: found.from })
+    yield* found.from === undefined ? refuseUnlessEmpty(target) : halfRestored(target, { from: found.from })
   }
   yield* checkTarget(base, target)
   yield* target.raiseTimestamps(BigInt(manifest.timestamp))
@@ -118,18 +84,11 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   // Also open a progress file that merely exists. If it is left from an attempt whose target was emptied, it must be
   // replaced, or the next attempt would trust it.
   const usesFile = options.progressDir !== undefined || (path !== undefined && existsSync(path))
-  const named = usesFile ? yield* openFile : undefined
-  const kept = yield* openIfKept(target, found, first, hasKeys, base)
-  const file = named ?? (kept === undefined ? yield* openFile : undefined)
-  if (file === undefined && kept === undefined) {
-    return yield* new BackupError({
-      message: `this ${target.noun} cannot record the progress of a restore: name a folder for it with --progress-dir, or in a program with progressDir`
-    })
-  }
-  const journal = kept ?? journalInMemory(first)
+  const file = usesFile ? yield* openFile : undefined
+  const journal = yield* openJournal(target, found, first, hasRawKeys(base), hasKeys || found.from !== undefined)
   const steps = { jobs, progress: progressOf("restore", "base"), onPart: file?.add }
   const leftOut = yield* restoreRestOfBase(base, fenced(target, journal), journal, steps)
-  if (kept !== undefined) yield* markHistoryStart(target)
+  yield* markHistoryStart(target)
   if (file !== undefined) yield* file.remove
   yield* journal.remove
   return { folder, keys: journal.current().otherKeys, left_out: leftOut }

@@ -6,7 +6,7 @@
  * regions advances it, and a flush waits for that.
  *
  * Between flushes, the commit feed says which regions have had raw writes. A region of which it says nothing is
- * *silent*, and is polled: with API version V2, on TiKV, and on stores of an earlier release.
+ * *silent*, and is polled: with API version V2, and on TiKV.
  */
 import type { CommitFeed } from "@reefkv/client"
 import { backupIntervalMs } from "@reefkv/wire"

@@ -36,7 +36,7 @@ const removeOtherDrafts = (folder: string, own: string): void => {
  * 3. It checks that `path` is free, and renames its draft.
  *
  * Of two processes, the later one in step 1 deletes the other's draft, or else finds `path` taken. The lock, which is a
- * folder, only keeps them from deleting each other's drafts, and excludes release 0.12, which has no candidates.
+ * folder, only keeps them from deleting each other's drafts.
  */
 const renameUnlessTaken = (draft: string, path: string): boolean => {
   const [folder, own] = [dirname(path), basename(draft)]
@@ -45,11 +45,7 @@ const renameUnlessTaken = (draft: string, path: string): boolean => {
   const held = lstatSync(lock, { throwIfNoEntry: false })
   // Measure the lock's age against the draft's timestamp, because the file system's clock can differ from this
   // machine's clock.
-  if (held !== undefined && lstatSync(draft).mtimeMs - held.mtimeMs > lockMsMax) {
-    // An owner of release 0.12 renames its draft from this folder. Any other upload that loses its draft is repeated.
-    removeOtherDrafts(folder, own)
-    removeIfEmpty(lock)
-  }
+  if (held !== undefined && lstatSync(draft).mtimeMs - held.mtimeMs > lockMsMax) removeIfEmpty(lock)
   mkdirSync(lock)
   try {
     mkdirSync(candidates, { recursive: true })

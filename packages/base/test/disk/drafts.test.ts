@@ -71,10 +71,9 @@ test.each([true, false])("a process that stands still before any call replaces n
   expect(winners.size).toBe(2)
 })
 
-test("a lock of release 0.12 is respected, and once it is broken its owner cannot rename", () => {
-  const draft = draftOf("of 0.12")
+test("the lock of another process is respected until it is old", () => {
   fs.mkdirSync(join(folder, ".a.lock"))
-  expect([attempt("a", "early"), fs.existsSync(draft)]).toEqual(["EEXIST", true])
+  expect(attempt("a", "early")).toBe("EEXIST")
   ageLock("a")
-  expect([attempt("a", "late"), fs.existsSync(draft)]).toEqual([true, false])
+  expect(attempt("a", "late")).toBe(true)
 })

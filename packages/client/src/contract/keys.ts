@@ -34,8 +34,8 @@ export const endsWithin = ({ end }: Range, region: Range): boolean =>
   region.end.length === 0 || (end.length > 0 && compareBytes(end, region.end) <= 0)
 
 /**
- * The longest key that stores of every release accept by default, allowing for the four-byte prefix of API version V2.
- * The default limit is 4,096 bytes up to release 0.13.
+ * The longest key that the client expects every store to accept, allowing for the four-byte prefix of API version V2.
+ * The default limit is higher, but a configuration file from before 0.14 can still set 4,096 bytes.
  */
 export const usualKeyBytesMax = 4_092
 

@@ -22,7 +22,7 @@ export const hasRestoreMark = Effect.fnUntraced(
     if (refusal !== "") return yield* new KvError({ reason: "refused", message: `the scheduler: ${refusal}` })
     return records.some(isMark)
   },
-  // A scheduler of an earlier release keeps no such record, or shows it only to administrators.
+  // TiKV's PD lacks the method, and a client may lack the right to read the record.
   Effect.catchIf(
     (error) => isUnimplemented(error) || error.reason === "denied",
     () => Effect.succeed(false)

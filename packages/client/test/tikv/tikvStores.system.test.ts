@@ -54,7 +54,7 @@ test("TiKV gets a scan of keys instead of a count", async () => {
     })
     const direct = t.kv.snapshot().direct
     expect((await direct.count({ start: EMPTY, end: EMPTY }, 10, false)).count).toBe(3)
-    expect((await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).mayBeFiltered).toBe(false)
+    expect(await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).toHaveLength(3)
     expect(t.sent(/^KvScan$/)).toMatchObject([
       { keyOnly: true, countLimit: isOurs ? 10 : 0 },
       { keyOnly: true, showsReadable: isOurs }

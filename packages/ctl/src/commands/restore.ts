@@ -49,7 +49,7 @@ export const restore = Command.make(
     ),
     progressDir: textFlag("progress-dir").pipe(
       Flag.withDescription(
-        "A directory in which the restore of a manual backup also records its progress. It is only needed if the target cannot record the progress itself. The default is then the folder of the backup"
+        "A directory in which the restore of a manual backup also records its progress. It is only needed to continue a restore that an early release has begun with this flag"
       ),
       Flag.optional
     ),
@@ -63,7 +63,7 @@ export const restore = Command.make(
     ),
     previousEnded: switchFlag(
       "previous-ended",
-      "Confirm that the process of the unfinished restore has ended, and is not just paused. Needed for raw keys on TiKV or ReefKV 0.13"
+      "Confirm that the process of the unfinished restore has ended, and is not just paused. Needed for raw keys on TiKV, or if an error asks for it"
     ),
     jobs,
     ...archiveFlags

@@ -70,11 +70,11 @@ export interface RestoreOptions extends CallOptions {
    */
   readonly at?: Date | bigint | undefined
   /**
-   * A folder in which the restore of a manual backup also saves its progress. The folder is needed only if the cluster
-   * cannot store the progress itself. In that case the default is the backup's folder.
+   * A folder in which the restore of a manual backup also saves its progress. The folder is needed only to continue
+   * a restore that an early release has begun with this option.
    */
   readonly progressDir?: string
-  /** Confirms that the process of an unfinished restore has ended. Needed for raw keys on TiKV or ReefKV 0.13. */
+  /** Confirms that the process of an unfinished restore has ended. Needed for raw keys on TiKV, or if an error asks for it. */
   readonly previousEnded?: boolean | undefined
 }
 

@@ -1,6 +1,16 @@
 /** Guests of a directory. Both sides are in this process, and talk over the real socket. */
 import { afterAll, expect, test } from "bun:test"
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from "node:fs"
 import { connect, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -182,8 +192,8 @@ test("an owner with another protocol is refused", async () => {
 })
 
 test.each([
-  ["lacks a flag of 0.12", {}, "a release of ReefKV before 0.14"],
-  ["announces an old release", { tellsCleanup: true, release: "0.9.0" }, "ReefKV 0.9.0"]
+  ["announces no release", {}, "a release of ReefKV before 0.14"],
+  ["announces an old release", { release: "0.13.0" }, "ReefKV 0.13.0"]
 ])("an owner that %s is refused, and receives nothing but the guest's release", async (_name, fields, runs) => {
   const directory = newDirectory()
   await using _ = await holdWithoutSharing(directory)
@@ -210,7 +220,8 @@ test.each([
 test("an old copy of the package that has the directory open in this thread is refused", async () => {
   const directory = newDirectory()
   await using owner = await open(directory)
-  delete owner.embedded.parts[0].pd.pendingCleanup
+  const { gate } = globalThis[Symbol.for("reefkv/directories/2")].get(realpathSync(directory))
+  delete gate.mixed
   expect(await errorOf(open(directory))).toMatchObject({
     reason: "refused",
     message: expect.stringMatching(/another copy of the package .* upgrade it to 0.14 first/)
@@ -218,25 +229,28 @@ test("an old copy of the package that has the directory open in this thread is r
   await owner.put("k", "still open")
 })
 
-test("an owner announces its release, and the flags that a guest of 0.13 looks for", async () => {
-  const directory = newDirectory()
-  await using _ = await open(directory)
-  writeFileSync(join(directory, ".knock"), "")
-  await until(() => readdirSync(directory).includes(".socket"))
-  const welcome = Promise.withResolvers()
-  const frame = ({ body }) => welcome.resolve(decodeJson(body))
-  const link = new Link(connect(join(directory, ".socket")), { frame, writable() {}, ended() {} })
-  link.send(Kind.hello, 0, 0, encodeJson({ protocol }))
-  expect(await welcome.promise).toMatchObject({
-    release: version,
-    takesArrivals: true,
-    keepsBackupState: true,
-    answersForBackup: true,
-    tellsLead: true,
-    tellsCleanup: true
-  })
-  link.destroy()
-})
+test.each([
+  ["no release", undefined, false],
+  ["0.13", "0.13.0", false],
+  ["0.14", "0.14.0", true],
+  ["this release", version, true]
+])(
+  "an owner announces its release to a guest of %s, and serves only a recent one",
+  async (_name, release, isServed) => {
+    const directory = newDirectory()
+    await using _ = await open(directory)
+    writeFileSync(join(directory, ".knock"), "")
+    await until(() => readdirSync(directory).includes(".socket"))
+    const [welcome, ended] = [Promise.withResolvers(), Promise.withResolvers<void>()]
+    const frame = ({ body }) => welcome.resolve(decodeJson(body))
+    const link = new Link(connect(join(directory, ".socket")), { frame, writable() {}, ended: ended.resolve })
+    link.send(Kind.hello, 0, 0, encodeJson({ protocol, release }))
+    const answer = await welcome.promise
+    expect([answer.release, answer.protocol === protocol]).toEqual([version, isServed])
+    if (!isServed) await ended.promise
+    link.destroy()
+  }
+)
 
 test("an owner that cannot listen tells the guest why, and serves on", async () => {
   const directory = newDirectory()

@@ -1,7 +1,7 @@
 /** The calls of stopWithBackup.ts over the network, with the TLS settings of `Security`. */
 import { makePdClient, type PdClient } from "@reefkv/client"
 import { confStateOf } from "@reefkv/core"
-import { GrpcCode, makeGrpcChannel, Security } from "@reefkv/rpc"
+import { makeGrpcChannel, Security } from "@reefkv/rpc"
 import { backuppb, EMPTY, type Method, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
 import { askLeader } from "./askLeader.ts"
@@ -88,15 +88,12 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
         backuppb.NoteStopRequest.create({ node: address, step, stopId }),
         step > backuppb.StopStep.Leave ? drainMs : answerMs
       ).pipe(
-        Effect.catch(({ code }) =>
-          Effect.succeed(code === GrpcCode.unimplemented ? ("old" as const) : ("silent" as const))
-        ),
+        Effect.orElseSucceed(() => "silent" as const),
         withSecurity
       ),
-    // A leader of 0.13 includes raw keys only with the parameter `raw`.
     flush: askLeader([address], {
       method: "POST",
-      path: `/backups/flush?raw&to=${encodeURIComponent(to)}`,
+      path: `/backups/flush?to=${encodeURIComponent(to)}`,
       timeoutMs: flushAnswerMs
     }).pipe(
       Effect.asVoid,

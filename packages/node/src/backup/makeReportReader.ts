@@ -31,8 +31,7 @@ const asClient = Effect.fnUntraced(
 
 export const makeReportReader = (options: ClientOptions) => asClient(options, askReports)
 
-/** A leader of 0.13 includes raw keys only with the parameter `raw`. */
 export const flushClusterBackup = (options: ClientOptions): Effect.Effect<void, KvError> =>
   asClient(options, (addresses) =>
-    askLeader(addresses, { method: "POST", path: "/backups/flush?raw", timeoutMs: flushAnswerMs })
+    askLeader(addresses, { method: "POST", path: "/backups/flush", timeoutMs: flushAnswerMs })
   ).pipe(Effect.flatten, Effect.asVoid)

@@ -31,8 +31,7 @@ export interface KnownStore {
   readonly nodeAddress: string
 }
 
-/** `old` is the answer of a store whose release has no notes. */
-export type StoreAnswer = backuppb.NoteStopResponse | "old" | "silent"
+export type StoreAnswer = backuppb.NoteStopResponse | "silent"
 
 /** The calls to the cluster. A failure is a text for the user. */
 export interface StoppingCluster {
@@ -58,17 +57,20 @@ export interface StopOptions {
   readonly outlasting: Scope.Scope
 }
 
-type Answers = ReadonlyArray<{ readonly store: KnownStore; readonly answer: StoreAnswer }>
+type Answers<Answer = backuppb.NoteStopResponse> = ReadonlyArray<{
+  readonly store: KnownStore
+  readonly answer: Answer
+}>
 
 export const noteAll = ({ note }: StoppingCluster, stores: ReadonlyArray<KnownStore>, step: backuppb.StopStep) =>
   Effect.forEach(stores, (store) => Effect.map(note(store, step), (answer) => ({ store, answer })), {
     concurrency: "unbounded"
   })
 
-const withNotes = (answers: Answers) =>
-  answers.flatMap(({ answer, store }) => (typeof answer === "string" ? [] : store))
-const answering = (answers: Answers): Answers => answers.filter(({ answer }) => answer !== "silent")
-const isSealed = ({ answer }: Answers[number]): boolean => typeof answer !== "string" && answer.isSealed
+const answering = (answers: Answers<StoreAnswer>): Answers =>
+  answers.flatMap(({ answer, store }) => (answer === "silent" ? [] : { store, answer }))
+const storesOf = (answers: Answers) => answers.map(({ store }) => store)
+const isSealed = ({ answer }: Answers[number]): boolean => answer.isSealed
 const isMajority = <A>(all: ReadonlyArray<A>, stays: (one: A) => boolean): boolean =>
   2 * all.filter(stays).length > all.length
 
@@ -78,9 +80,7 @@ const leavesQuorum = Effect.fnUntraced(function* (cluster: StoppingCluster, self
     // Believe a node's own stores before the others, because they forget its note when it restarts.
     const own = answers.filter(({ store }) => store.nodeAddress === address)
     const witnesses = own.length > 0 ? own : answers
-    return (
-      address === self || witnesses.some(({ answer }) => typeof answer !== "string" && answer.leaving.includes(address))
-    )
+    return address === self || witnesses.some(({ answer }) => answer.leaving.includes(address))
   }
   const staying = new Set(answers.flatMap(({ store }) => (isLeaving(store.nodeAddress) ? [] : store.id)))
   const [schedulers, regions] = yield* Effect.all([cluster.schedulers, cluster.regions], { concurrency: 2 })
@@ -109,22 +109,18 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     const all = yield* cluster.stores
     // A cluster without stores has acknowledged nothing.
     if (all.length === 0) return "complete" as const
-    const alive = (yield* hold(all, StopStep.Leave)).map(({ store }) => store)
+    const alive = storesOf(yield* hold(all, StopStep.Leave))
     const answers = answering(yield* noteAll(cluster, alive, StopStep.Ask))
     if (!isWholeCluster && (yield* leavesQuorum(cluster, self, answers))) return "handed-over" as const
-    const stopping = withNotes(yield* hold(alive, StopStep.StopNew))
+    const stopping = storesOf(yield* hold(alive, StopStep.StopNew))
     yield* cluster.flush
-    const stopped = (yield* hold(stopping, StopStep.StopAll)).flatMap(({ answer, store }) =>
-      typeof answer === "string" ? [] : { store, stopId: answer.stopId }
-    )
+    const stopped = yield* hold(stopping, StopStep.StopAll)
     yield* cluster.flush
     const free = (yield* cluster.regions).find(({ leader }) => !stopped.some(({ store }) => store.id === leader))
     if (free !== undefined) {
-      return yield* Effect.fail(
-        `store ${free.leader} has not stopped its writes: it is unreachable, or runs an earlier release`
-      )
+      return yield* Effect.fail(`store ${free.leader} has not stopped its writes, because it is unreachable`)
     }
-    const seal = ({ stopId, store }: (typeof stopped)[number]) =>
+    const seal = ({ answer: { stopId }, store }: Answers[number]) =>
       Effect.map(cluster.note(store, StopStep.Seal, stopId), (answer) => ({ store, answer }))
     const open = answering(yield* Effect.forEach(stopped, seal, { concurrency: "unbounded" })).find(
       (one) => !isSealed(one)
@@ -145,7 +141,7 @@ export const stopWithBackup = Effect.fnUntraced(function* (
       const answers = answering(yield* noteAll(cluster, cluster.lastStores(), StopStep.Ask))
       if (answers.length === 0 || !answers.every(isSealed)) continue
       // Keep the stores sealed until this process has ended too.
-      const stopped = withNotes(yield* hold(withNotes(answers), StopStep.StopAll))
+      const stopped = storesOf(yield* hold(storesOf(answers), StopStep.StopAll))
       const kept = answering(yield* noteAll(cluster, stopped, StopStep.Ask))
       if (kept.length > 0 && kept.every(isSealed)) return "complete" as const
     }

@@ -22,7 +22,7 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
   const ids = Array.from({ length: size }, (_, i) => i + 1)
   const stores = ids.map((id) => ({ id, address: `store${id}`, nodeAddress: `node${id}` }))
   const up = new Map()
-  const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, notes: 0, hasArchive: true, old: 0 }
+  const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, notes: 0, hasArchive: true, unreachable: 0 }
   const hasQuorum = (some) => 2 * some.filter((id) => up.has(id)).length > some.length
   const ofLeader = (value) => Effect.suspend(() => (hasQuorum(ids) ? Effect.sync(value) : Effect.fail("no leader")))
   const leaderOf = (voters) => voters.findLast((id) => up.has(id))
@@ -46,10 +46,8 @@ const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2,
       Effect.delay(
         Effect.suspend(() => {
           seen.notes++
-          if (!up.has(store.id)) return Effect.succeed("silent")
-          return store.id === seen.old
-            ? Effect.succeed("old")
-            : up.get(store.id).note({ node: `node${id}`, step, stopId })
+          if (!up.has(store.id) || store.id === seen.unreachable) return Effect.succeed("silent")
+          return up.get(store.id).note({ node: `node${id}`, step, stopId })
         }),
         id
       )
@@ -121,10 +119,10 @@ test.each([0, 2, 150, 400])("nodes that stop %d ms apart all succeed, with every
 )
 
 test(
-  "a rolling restart refuses no write and does not need the archive, also beside a store of an earlier release",
+  "a rolling restart refuses no write and does not need the archive",
   onVirtualTime(function* () {
     const { seen, start, stop } = yield* makeCluster(3)
-    Object.assign(seen, { hasArchive: false, old: 3 })
+    seen.hasArchive = false
     for (const id of [1, 2, 1]) {
       expect(yield* stop(id)).toBe("handed-over")
       yield* start(id)
@@ -174,11 +172,9 @@ test(
   "the last stop fails if a region's leader cannot stop its writes",
   onVirtualTime(function* () {
     const { seen, stopApart } = yield* makeCluster(3)
-    seen.old = 3
-    expect(yield* stopApart([1, 2], 0)).toEqual([
-      "handed-over",
-      expect.stringContaining("store 3 has not stopped its writes")
-    ])
+    expect(yield* stopApart([1], 0)).toEqual(["handed-over"])
+    seen.unreachable = 3
+    expect(yield* stopApart([2], 0)).toEqual([expect.stringContaining("store 3 has not stopped its writes")])
   })
 )
 

@@ -26,8 +26,8 @@ export const replicasWaitMs = 60_000
 const claimAttemptsMax = 3
 
 /**
- * The flags that all users of a node must agree on. `security.insecure` only permits the start, and is left out so that
- * a process of 0.13, which lacks that flag, can share the node.
+ * The flags that all users of a node must agree on. `security.insecure` is left out, because it only permits the
+ * start.
  */
 export const flagsText = ({ flags: { "security.insecure": _, ...flags } }: NodeStart): string =>
   JSON.stringify(Object.entries(flags).sort())

@@ -148,3 +148,26 @@ test("a store that forwards passes on a page's limit and its cut, and makes a re
       }
     })
   ))
+
+test.each([
+  ["grpc-node-js/1.14.0", true, "a release of ReefKV before 0.14"],
+  ["Deno grpc-node-js/1.14.0", true, "a release of ReefKV before 0.14"],
+  ["reefkv/0.13.0 grpc-node-js/1.14.0", true, "ReefKV 0.13.0"],
+  ["reefkv/0.14.0 grpc-node-js/1.14.0", true, undefined],
+  ["Deno reefkv/0.14.0 grpc-node-js/1.14.0", true, undefined],
+  ["grpc-node-js/1.14.0", false, undefined]
+])("the client %s (with ReefKV's header: %p) is refused as %p", (agent, isOwn, runs) =>
+  run(
+    Effect.gen(function* () {
+      const store = yield* makeStore()
+      const headers = { "user-agent": agent, ...(isOwn && { "reefkv-drain": "1" }) }
+      const value = kvrpcpb.RawGetRequest.create({ context: store.context(), key: bytes("a") })
+      const answer = yield* call(store.channel.address, headers, BatchCommands, {
+        requests: [{ cmd: { case: "rawGet", value } }],
+        requestIds: [1]
+      })
+      const message = expect.stringContaining(`this client runs ${runs}, which cannot work with`)
+      expect(answer).toMatchObject(runs === undefined ? { requestIds: [1] } : { code: GrpcCode.unimplemented, message })
+    })
+  )
+)

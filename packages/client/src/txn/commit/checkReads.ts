@@ -183,7 +183,7 @@ class ReadCheck {
       const own = this.txn.writes.find(key)
       return own !== undefined && own.value === undefined
     }
-    return Effect.flatMap(this.readsNow(undefined).peekKeys(rangeAt(this.ts), keysMax + 1), ({ keys }) => {
+    return Effect.flatMap(this.readsNow(undefined).peekKeys(rangeAt(this.ts), keysMax + 1), (keys) => {
       const key = keys.find((one) => isOfKind(one) && !isDeleted(one)) ?? keys[keysMax]
       return key === undefined
         ? Effect.void

@@ -58,7 +58,7 @@ export class HistoryStart {
           : new KvError({ reason: "unavailable", message: `the scheduler: ${message}` })
       }),
       Effect.catch((error) => {
-        // A scheduler of an earlier release lacks the record, or shows it only to administrators.
+        // TiKV's PD lacks the method, and a client may lack the right to read the record.
         if (isUnimplemented(error) || error.reason === "denied") return learn([], unsupportedMs)
         const isAway = error.reason === "unavailable" || error.reason === "deadline"
         return isKnown && isAway ? learn([], freshMs) : Effect.fail(error)

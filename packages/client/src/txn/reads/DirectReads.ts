@@ -15,7 +15,7 @@ import type { BufferView } from "../buffer/WriteBuffer.ts"
 import { firstKeyOf, type LookedUp, type Lookup } from "./Lookup.ts"
 import type { Counted } from "./pagedScan.ts"
 import type { Absence } from "./ReadSet.ts"
-import type { PeekedKeys, SnapshotReads } from "./SnapshotReads.ts"
+import type { SnapshotReads } from "./SnapshotReads.ts"
 
 const everywhere: Range = { start: new Uint8Array(), end: new Uint8Array() }
 
@@ -115,7 +115,7 @@ export class DirectReads {
    * Reads keys without adding them to the read set, so a serializable transaction does not validate this read at
    * commit. The caller can use `relyOn` to have its conclusion validated instead.
    */
-  peekKeys(range: Range, limit: number): Effect.Effect<PeekedKeys, KvError> {
+  peekKeys(range: Range, limit: number): Effect.Effect<ReadonlyArray<Uint8Array>, KvError> {
     return this.runner.started(() => this.reads().peekKeys(range, limit, this.writes))
   }
 

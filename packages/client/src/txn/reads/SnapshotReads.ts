@@ -67,15 +67,6 @@ export interface ReadOptions {
   readonly giveWay?: ((locks: ReadonlyArray<kvrpcpb.LockInfo>) => KvError | undefined) | undefined
 }
 
-export interface PeekedKeys {
-  readonly keys: ReadonlyArray<Uint8Array>
-  /**
-   * True if the keys may be incomplete. A store of an older release shows a client with limited access rights only the
-   * expiry entries that the client may delete.
-   */
-  readonly mayBeFiltered: boolean
-}
-
 interface Attempt<A> {
   readonly errors: ReadonlyArray<kvrpcpb.KeyError>
   readonly result?: A
@@ -405,12 +396,10 @@ export class SnapshotReads {
    * Returns the first keys of a range, without recording them in a read set. The result includes all expiry entries
    * that the client has the right to read.
    */
-  peekKeys(whole: Range, limit: number, writes?: BufferView): Effect.Effect<PeekedKeys, KvError> {
+  peekKeys(whole: Range, limit: number, writes?: BufferView): Effect.Effect<ReadonlyArray<Uint8Array>, KvError> {
     return Effect.gen({ self: this }, function* () {
       const showsReadable = yield* learnAbility(this.parts.routing, "readableScans", this.deadlineMs())
-      const hasRights = showsReadable && this.parts.routing.stores.isEmbedded !== true
       const keys: Array<Uint8Array> = []
-      let mayBeFiltered = false
       for (let rest: Range | undefined = whole; rest !== undefined && keys.length < limit;) {
         const options = { limit: Math.min(limit - keys.length, pageKeys), reverse: false, keysOnly: true }
         const page: ReadPage = yield* this.page(rest, { ...options, showsReadable })
@@ -418,10 +407,9 @@ export class SnapshotReads {
         const stored = page.entries.copies()
         const entries = writes?.merge(stored, readOf(rest, page.rest, false), merging) ?? stored
         for (const [key] of entries) keys.push(key)
-        mayBeFiltered ||= hasRights && !page.showsReadable
         rest = page.rest
       }
-      return { keys, mayBeFiltered }
+      return keys
     })
   }
 
@@ -461,7 +449,7 @@ export class SnapshotReads {
     return this.reading(
       (at, deadlineMs) =>
         Effect.flatMap(ask(at, deadlineMs), ({ region, reply }): Effect.Effect<Attempt<ReadPage>, KvError> => {
-          const { counted, cut, error, showsReadable } = reply.value
+          const { counted, cut, error } = reply.value
           if (error !== undefined) return Effect.succeed({ errors: [error] })
           const entries = entriesIn(codec, reply.value)
           if (entries instanceof KvError) return Effect.fail(entries)
@@ -476,7 +464,7 @@ export class SnapshotReads {
           const rest = restOf(range, region, isCut ? last : undefined, options.reverse)
           return Effect.succeed({
             errors: [],
-            result: { entries, count: counted?.count ?? entries.length, rest, showsReadable, isFull }
+            result: { entries, count: counted?.count ?? entries.length, rest, isFull }
           })
         }),
       firstPage(range, options)

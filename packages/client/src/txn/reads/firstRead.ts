@@ -65,7 +65,7 @@ export const firstPage = (range: Range, { keysOnly, limit, reverse }: PageOption
     keys: [],
     page: { range, limit, reverse },
     resultOf: ({ isFull, page, rest }) => ({
-      value: { entries: page, count: page.length, rest, showsReadable: false, isFull }
+      value: { entries: page, count: page.length, rest, isFull }
     })
   }
 }

@@ -25,9 +25,7 @@ export interface Counted {
 }
 
 /** `count` is the number of entries, unless the store has counted the keys instead of returning them. */
-export interface ReadPage extends ScanPage, Counted {
-  readonly showsReadable: boolean
-}
+export interface ReadPage extends ScanPage, Counted {}
 
 /** A page of a scan, before the writes of a transaction are merged in. */
 export interface ScannedPage {

@@ -289,7 +289,7 @@ const hasScanned = ({ counts, ranges }: ReadSet, key: Uint8Array): boolean =>
   [...ranges, ...counts.values()].some(({ range }) => keyInRange(key, range.start, range.end))
 
 const notKeptOut =
-  "Reserving its reads did not keep the writers out. That needs stores of 0.14 or later, the right to write those keys, and a function that does not wait for such a write"
+  "Reserving its reads did not keep the writers out. That needs the right to write those keys, and a function that does not wait for such a write"
 
 /** Explains a conflict on a key that was only read. `whyLost` says why no reservation has prevented it. */
 const adviceOnRead = (isRange: boolean, whyLost: string | undefined): string =>

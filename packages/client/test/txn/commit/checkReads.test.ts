@@ -28,7 +28,7 @@ const transaction = (before = "", now = before) => {
       },
       scan: () => Stream.fromIterable(entries),
       count: (_, limit: number) => Effect.succeed({ count: Math.min(limit, keys.length) }),
-      peekKeys: (_, limit: number) => Effect.succeed({ keys: keys.slice(0, limit) })
+      peekKeys: (_, limit: number) => Effect.succeed(keys.slice(0, limit))
     }
   }
   const recorded = {

@@ -348,34 +348,19 @@ describe.each([true, false])("count, on TiKV %p,", (isTikv) => {
 })
 
 describe("peekKeys", () => {
-  const peek = async (t, limit: number, writes?) => {
-    const { keys, mayBeFiltered } = await t.run(t.reads().peekKeys(all, limit, writes))
-    return [keys.map(textOf).join(""), mayBeFiltered]
-  }
+  const peek = async (t, limit: number, writes?) =>
+    (await t.run(t.reads().peekKeys(all, limit, writes))).map(textOf).join("")
 
   test("returns the first keys of several regions, with the transaction's writes", async () => {
     const t = start({ keys: [..."abde"], splits: ["c"] })
-    expect([await peek(t, 3), t.sent("limit")]).toEqual([
-      ["abd", false],
-      [3, 1]
-    ])
-    expect(await peek(t, 9, viewOf({ b: undefined, c: "new" }))).toEqual(["acde", false])
+    expect([await peek(t, 3), t.sent("limit")]).toEqual(["abd", [3, 1]])
+    expect(await peek(t, 9, viewOf({ b: undefined, c: "new" }))).toBe("acde")
   })
 
   test("reads a large range in pages", async () => {
     const t = start({ keys: manyKeys(2_050) })
-    expect((await t.run(t.reads().peekKeys(all, 5_000))).keys).toHaveLength(2_050)
+    expect(await t.run(t.reads().peekKeys(all, 5_000))).toHaveLength(2_050)
     expect(t.sent("limit")).toEqual([2_048, 2_048])
-  })
-
-  test.each([
-    [{}, true],
-    [{ isTikv: true }, false],
-    [{ isInProcess: true }, false]
-  ])("warns of an older store only where there are access rights: %p", async (store, mayBeFiltered) => {
-    const t = start({ splits: ["c"], ...store })
-    t.replies.push({ pairs: [pairOf("a")], showsReadable: false })
-    expect(await peek(t, 9)).toEqual(["ac", mayBeFiltered])
   })
 })
 

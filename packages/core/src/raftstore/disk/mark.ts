@@ -9,30 +9,27 @@ import { isProvenDamage } from "./unreadable.ts"
 
 export const markGroupId = 0
 
-/** `forgottenBelow` comes from the scheduler. It is stored for release 0.13, which can start without its scheduler. */
-type StoredRun = StoreMark & Pick<metapb.StoreRun, "forgottenBelow">
-
 /** The mark of a new directory, or of a directory that was written without marks. It is lower than every other mark. */
-const noMark: StoredRun = { starts: 0, steps: 0, forgottenBelow: 0 }
+const noMark: StoreMark = { starts: 0, steps: 0 }
 
 /**
  * Reads the mark. A corrupt mark counts as `noMark`, which is safe: the directory is then treated as an older copy.
  * Throws EngineError.
  */
-export const readStoredRun = (raftLog: Pick<RaftLogService, "group">): StoredRun => {
+export const readStoredRun = (raftLog: Pick<RaftLogService, "group">): StoreMark => {
   try {
     const state = raftLog.group(markGroupId)?.state
     if (state === undefined) return noMark
-    const { forgottenBelow, starts, steps } = decode(metapb.StoreRun, state)
-    return { forgottenBelow, starts, steps }
+    const { starts, steps } = decode(metapb.StoreRun, state)
+    return { starts, steps }
   } catch (error) {
     if (isProvenDamage(error) && error.groupId === markGroupId) return noMark
     throw error
   }
 }
 
-export const markAppend = ({ forgottenBelow, starts, steps }: StoredRun): GroupAppend => ({
+export const markAppend = ({ starts, steps }: StoreMark): GroupAppend => ({
   groupId: markGroupId,
   entries: [],
-  state: encode(metapb.StoreRun, metapb.StoreRun.create({ forgottenBelow, starts, steps }))
+  state: encode(metapb.StoreRun, metapb.StoreRun.create({ starts, steps }))
 })

@@ -40,7 +40,7 @@ test("the mark rises only after the log was written, so the copy of an idle stor
     expect(markOn(disk)).toEqual(idle)
     yield* store.write("a")
     yield* store.forMs(300)
-    expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1, forgottenBelow: 0 })
+    expect(markOn(disk)).toEqual({ starts: 1, steps: idle.steps + 1 })
   }))
 
 test("a copy of a running store is refused at any address, stays as it is, and the store keeps running", () =>

@@ -62,7 +62,7 @@ export const downgradeQueue = async (
     }
     if (left === 0) return
     if (passes < passesMax) continue
-    const problem = `downgrade: the newer format is still in ${left} of its messages. Stop consumers on release 0.13 and senders whose migrations have no down, and call downgrade again`
+    const problem = `downgrade: the newer format is still in ${left} of its messages. Stop the senders whose migrations have no down, and call downgrade again`
     throw new CollectionError("other-shape", problem, { collection })
   }
 }

@@ -11,8 +11,7 @@
  *  - A renewal of the job's lease delays the follower further.
  *  - A take that finds the follower due while the job's message exists, as during a retry, delays it again.
  *
- * Release 0.13 knows neither `next` nor `followsAtMs`. It runs a follower like any delayed message, so none is lost or
- * stranded. The follower is not in the claim's `serial` or `earlier`, because 0.13 would then drop the job's `again`.
+ * A queue can still hold followers whose claim a consumer of 0.13 has rewritten or deleted. `mayStart` repairs that.
  */
 import { attemptsOf, type IdClaim, isTaken, queueKeys, serialOf, stateOf } from "../../format/messages.ts"
 import { claimOf, isSame, type QueueRows, type Stored } from "../stored/QueueRows.ts"
@@ -90,7 +89,7 @@ export const admit = async (
     const waiting = follower ?? (mayBeRunning(holder) ? undefined : holder)
     return waiting === undefined ? follow : { type: "drop", waiting }
   }
-  // A job has one successor at a time. Release 0.13 does not set `isSuccessor`, so `earlier` is checked too.
+  // A job has one successor at a time. One from before 0.14 lacks `isSuccessor`, so `earlier` is checked too.
   const hasSuccessor = holder[1].isSuccessor || follower?.[1].isSuccessor
   if (hasSuccessor || claim.earlier?.some((serial) => isSame(serial, sender))) return { type: "drop" }
   // The job has called `done` before `again`, and a send has taken the id in between.

@@ -15,9 +15,9 @@ export interface Caller {
 }
 
 export interface CallingJob extends Caller {
-  /** The name of the queue and the id of the message. A job that a copy of 0.13 runs has neither. */
-  readonly queue?: string
-  readonly id?: string | undefined
+  /** The name of the queue and the id of the message. */
+  readonly queue: string
+  readonly id: string | undefined
   /** Aborted when the job times out. */
   readonly timedOut: AbortSignal | undefined
 }

@@ -12,6 +12,7 @@ import {
   cdcpb,
   decode,
   encode,
+  isTooOld,
   kvrpcpb,
   processReplies,
   RELEASE,
@@ -168,21 +169,20 @@ export class GuestConnection {
       clusterId: pd.clusterId,
       storeId
     }))
+    const hello = kind === Kind.hello ? decodeJson<Hello>(body) : undefined
+    const isOld = hello !== undefined && (hello.release === undefined || isTooOld(hello.release))
     const welcome: Welcome = {
-      protocol,
+      // An old guest accepts an owner of any release, but stops at another protocol, and tells its user to align the
+      // versions.
+      protocol: isOld ? protocol + 1 : protocol,
       pid: process.pid,
       release: RELEASE,
-      takesArrivals: true,
-      keepsBackupState: true,
-      answersForBackup: true,
-      tellsLead: true,
-      tellsCleanup: true,
       features: STORE_FEATURES,
       parts
     }
     this.link.send(Kind.hello, 0, 0, encodeJson(welcome))
     this.state = "leaving"
-    if (kind === Kind.hello && decodeJson<Hello>(body).protocol === protocol) this.state = "served"
+    if (hello?.protocol === protocol && !isOld) this.state = "served"
     else this.link.end()
   }
 

@@ -2,7 +2,7 @@
  * Each guest holds the lock of an empty file `scheduler/guest-<id>.lock`. The operating system releases it when the guest
  * exits, but not while the guest is busy or stopped. So a new owner knows which guests will reconnect, also from other containers.
  *
- * A guest also locks `guest-<id>.alive`, in case the `*.lock` files are deleted. Release 0.13 knows only the first file.
+ * A guest also locks `guest-<id>.alive`, in case the `*.lock` files are deleted.
  */
 import { rmSync } from "node:fs"
 import { EngineError } from "@reefkv/engine"

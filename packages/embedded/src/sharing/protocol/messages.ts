@@ -6,22 +6,15 @@ import type { EmbeddedVersion } from "../../directory/admit.ts"
 
 export interface Hello {
   readonly protocol: number
-  /** The guest's release. 0.13 sends none. */
+  /** The guest's release. A guest that sends none is too old. */
   readonly release?: string
 }
 
 export interface Welcome {
   readonly protocol: number
   readonly pid: number
-  /** The owner's release. 0.13 sends none. */
+  /** The owner's release. An owner that sends none is too old. */
   readonly release?: string
-  /** A guest of 0.13 uses some frames and methods only if the owner sends these five flags. */
-  readonly takesArrivals: true
-  readonly keepsBackupState: true
-  readonly answersForBackup: true
-  readonly tellsLead: true
-  /** Owners before 0.12 lack this flag, and are refused. An owner of 0.12 sends the same `Welcome` as one of 0.13. */
-  readonly tellsCleanup?: true
   /** The bits of `StoreFeature`. */
   readonly features: number
   readonly parts: ReadonlyArray<{
