@@ -54,8 +54,8 @@ const kinds = {
     [{}, { n: Number.NaN }]
   ],
   nullable: [
-    [null, 1],
-    [absent, Number.NaN, "1"]
+    [absent, null, 1],
+    [Number.NaN, "1"]
   ],
   default: [
     [absent, 1],
@@ -316,7 +316,7 @@ test("valibot's wrappers can rule out null and undefined again", () => {
     c: v.nonNullish(nullish)
   })
   expect(pathsIn(schema, { a: null, b: null, c: null })).toEqual(["a", "c"])
-  expect(pathsIn(schema, {})).toEqual(["a", "b", "c"])
+  expect(pathsIn(schema, {})).toEqual(["a", "c"])
 })
 
 test.each([

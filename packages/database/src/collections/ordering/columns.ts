@@ -10,7 +10,7 @@ import { treeOf } from "../../schemas/libraries/treeOf.ts"
 import { isUnchecked, mayHaveDefaults } from "../../schemas/structure/parts.ts"
 import type { Schema } from "../../schemas/tree/Schema.ts"
 import { returned } from "../../schemas/unknownFields/hidden.ts"
-import { requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
+import { fieldTestOf } from "../../schemas/validation/readCheck.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
 import { readValue } from "../rows/readValue.ts"
@@ -80,8 +80,8 @@ export class ColumnReader {
   /** Decodes only the needed fields of a row. Undefined if a column is a function, which needs the whole row. */
   private readonly pick: FieldPicker | undefined
   private readonly mayAddFields: boolean
-  /** The positions of the columns that are required fields. */
-  private readonly required: Array<number> = []
+  /** For each field to decode, a test that fails if a read might refuse the row for that field. */
+  private readonly tests: ReadonlyArray<(value: unknown) => boolean>
   /** The positions of the columns that are paths. */
   private readonly nested: Array<number> = []
   /** The fields to decode: the columns, followed by the top-level field of each path. */
@@ -90,8 +90,7 @@ export class ColumnReader {
   constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>) {
     const { name, schema } = definition
     this.decoded = [...columns]
-    for (const [at, { label, on, path }] of columns.entries()) {
-      if (typeof on === "string" && requiredFieldsOf(schema).includes(on)) this.required.push(at)
+    for (const [at, { label, path }] of columns.entries()) {
       if (path !== undefined) {
         this.nested.push(at)
         this.decoded.push({ on: path.parent, label })
@@ -104,6 +103,7 @@ export class ColumnReader {
     this.columns = columns
     this.keyStart = rowsOf(name).length
     this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
+    this.tests = fields.flatMap((on) => (typeof on === "string" ? fieldTestOf(schema, on) : []))
     this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(treeOf(schema))
   }
 
@@ -159,7 +159,7 @@ export class ColumnReader {
 
   /**
    * Fast path for a row that needs no migration: decodes only the needed fields. Returns false if the whole row must be
-   * read, because a field is absent and is required or may have a default.
+   * read, because a field does not fit the schema, or is absent and may have a default.
    *
    * A read changes such a row only by adding absent fields (see withDefaults.ts), so a stored field already has its
    * final value. Defaults inside a stored field matter only to a path. A path never takes the fast path then, because
@@ -167,9 +167,7 @@ export class ColumnReader {
    */
   private tryPick(encoded: Uint8Array): boolean {
     const { pick, values } = this
-    return (
-      pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined)) && !this.lacksRequired()
-    )
+    return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined)) && this.fitsSchema()
   }
 
   private followPaths(stored: Uint8Array): void {
@@ -182,10 +180,10 @@ export class ColumnReader {
     }
   }
 
-  private lacksRequired(): boolean {
-    const { required, values } = this
-    for (let i = 0; i < required.length; i++) if (values[required[i]!] === undefined) return true
-    return false
+  private fitsSchema(): boolean {
+    const { tests, values } = this
+    for (let i = 0; i < tests.length; i++) if (!tests[i]!(values[i])) return false
+    return true
   }
 
   private async fillLater(value: Promise<unknown>, stored: Uint8Array): Promise<void> {

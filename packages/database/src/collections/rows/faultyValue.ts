@@ -10,7 +10,7 @@ import { type Fields, isFields } from "../../schemas/structure/Fields.ts"
 import { isEqual } from "../../schemas/values/compare.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Shapes } from "../shapes/shapes.ts"
-import { valueWithTimes } from "./readValue.ts"
+import { uncheckedValue } from "./readValue.ts"
 
 /** Whether an error of `readValue` is about the row alone, and not about the store or an outdated definition. */
 export const isRowFault = (error: unknown): error is CollectionError =>
@@ -29,7 +29,7 @@ export const faultyValue = async (
 ): Promise<unknown> => {
   shapes.faultyRows.report(fault)
   const stored = decodeValue(row.encoded)
-  const read = () => valueWithTimes(definition, row, key, shapes)
+  const read = () => uncheckedValue(definition, row, key, shapes)
   try {
     return withoutRandom(await read(), await read(), stored)
   } catch (error) {

@@ -1,9 +1,11 @@
-/** Collects the rows without a required field, for the result of `checkIndexes`. */
+/** Collects the rows that lack a field or have a wrong type, for the result of `checkIndexes`. */
 
 import { compareBytes } from "@reefkv/wire"
 import { type Key, unpackKey } from "../../format/key.ts"
 import type { IndexReport } from "../../inspect/check/IndexReport.ts"
-import { lacksAnyOf, requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
+import { readCheckOf } from "../../schemas/validation/readCheck.ts"
+import { deepCopyOf } from "../../schemas/values/copies.ts"
+import { differenceOf } from "../../schemas/values/differenceOf.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 const keysMax = 100
@@ -19,12 +21,13 @@ export class IncompleteRows {
   }
 
   /**
-   * Counts the row if it lacks a required field. Rows must be passed in key order, so that the rows of a page that is
-   * retried after a conflict are not counted twice.
+   * Counts the row if a read would refuse it, or would set a missing field to null. Rows must be passed in key order, so
+   * that the rows of a page that is retried after a conflict are not counted twice.
    */
   check(packed: Uint8Array, value: unknown): void {
     const { definition, keys, lastCounted } = this
-    if (!lacksAnyOf(requiredFieldsOf(definition.schema), value)) return
+    const read = deepCopyOf(value)
+    if (readCheckOf(definition.schema)(read) === undefined && differenceOf(value, read) === undefined) return
     if (lastCounted !== undefined && compareBytes(packed, lastCounted) <= 0) return
     this.lastCounted = packed
     this.count += 1

@@ -22,7 +22,7 @@ import { isEqual, orElse } from "../../schemas/values/compare.ts"
 import { takenCopyOf } from "../../schemas/values/copies.ts"
 import { objectsIn } from "../../schemas/values/leaves.ts"
 import type { PackedRow, PutValue } from "../rows/PackedRows.ts"
-import { valueWithTimes } from "../rows/readValue.ts"
+import { uncheckedValue } from "../rows/readValue.ts"
 import { isMoved, refuseHidden } from "./movedRows.ts"
 import type { RowEncoder } from "./RowEncoder.ts"
 
@@ -130,7 +130,7 @@ export const encodedOver = async (
   const key = join(rows, packed)
   let stored: unknown
   try {
-    stored = previous && (await valueWithTimes(definition, previous, key, writer.access.shapes))
+    stored = previous && (await uncheckedValue(definition, previous, key, writer.access.shapes))
   } catch (error) {
     // A put may replace a row whose migration fails.
     if (!(error instanceof CollectionError && error.reason === "invalid-value")) throw error

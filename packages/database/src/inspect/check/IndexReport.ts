@@ -40,8 +40,8 @@ export interface IndexReport {
   /** Up to 100 of the faults, with the unrepaired faults first. */
   readonly examples: ReadonlyArray<IndexFault>
   /**
-   * The rows that lack a required top-level field, with up to 100 of their keys. They need a default or a migration, and
-   * do not count as faults. Absent if there are none.
+   * The rows that lack a required field or have a value of the wrong basic type, with up to 100 of their keys. They need a
+   * default or a migration, unless they lack only nullable fields, and do not count as faults. Absent if there are none.
    */
   readonly missingFields?: { readonly count: number; readonly keys: ReadonlyArray<ReadonlyArray<KeyPart>> }
 }

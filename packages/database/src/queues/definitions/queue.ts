@@ -25,7 +25,7 @@ import { type Migrations, oldestVersionOf, upgraded } from "../../schemas/migrat
 import type { Added } from "../../schemas/migrations/withDefaults.ts"
 import { mayHaveUnknowns } from "../../schemas/unknownFields/quickChecks.ts"
 import { nowMs, randomPathOf } from "../../schemas/validation/generated.ts"
-import { lacksAnyOf, requiredFieldsOf } from "../../schemas/validation/requiredFields.ts"
+import { problemOf, readCheckOf } from "../../schemas/validation/readCheck.ts"
 import { encoded, inDoubt, inTime, type Wait } from "../../schemas/validation/validated.ts"
 import { attachBases } from "../../schemas/values/bases.ts"
 import { formOf, type MessageForm, messageForm } from "./messageForm.ts"
@@ -187,13 +187,12 @@ export const inAgreedForm = async <Form extends MessageForm>(
   return { ...rest, ...(await formOf(queue, output, agreed)) }
 }
 
-const lackedByMessage = "is required, but this message lacks it. Add a default or a migration"
 const notInMessage =
   "is not stored in this message, and each attempt would invent another random value. Make the field optional until such messages are done"
 
 /**
  * Returns the value that a handler gets: a copy of the stored value, with migrations and defaults applied. Throws if the
- * value lacks a required field, or if each attempt would get another random part.
+ * value fails the check of readCheck.ts, or if each attempt would get another random part.
  */
 export const readMessage = async <Output>(
   queue: Queue<unknown, Output>,
@@ -206,9 +205,8 @@ export const readMessage = async <Output>(
   const mayInvent = added.length > 0 || version < oldestVersionOf(migrations)
   const random = mayInvent ? await randomPathOf(read, value, startMs) : undefined
   if (random !== undefined) throw inDoubt(random, notInMessage, { collection })
-  const required = requiredFieldsOf(schema)
-  if (lacksAnyOf(required, value))
-    throw inDoubt([required.find((name) => value[name] === undefined)], lackedByMessage, { collection })
+  const mismatch = readCheckOf(schema)(value)
+  if (mismatch !== undefined) throw inDoubt(mismatch.path, problemOf(mismatch, "message"), { collection })
   return mayHaveUnknowns(schema, value)
     ? { value, origin: { schema, stored: attachBases({ schema }, value) } }
     : { value }

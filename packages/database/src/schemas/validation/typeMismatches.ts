@@ -50,7 +50,8 @@ const mismatchesAt = (
   const candidates = outputs.filter((one) => one.type === found || (isObject && one.isAnyObject))
   if (candidates.length === 0) {
     const expected = new Set(basicTypesOf(outputs))
-    const isOptional = expected.has("undefined")
+    // A missing nullable field reads as null.
+    const isOptional = expected.has("undefined") || (found === "undefined" && expected.has("null"))
     if (isOptional || expected.size === 0 || outputs.some((one) => excuses(one, found))) return []
     return [{ path, expected: [...expected], found }]
   }
