@@ -73,6 +73,35 @@ describe.each([
     await world.rollback(25, ["b"])
     expect(await commit()).toBe(0n)
   })
+
+  describe("with noLocksInDoubt", () => {
+    const prewrite = (world, readTs = 20n) => {
+      const reads = kvrpcpb.CheckedReads.create({ ...read, readTs, checkTs: 30n, noLocksInDoubt: true })
+      return world.prewrite(20, { w: "1".repeat(500) }, { reads })
+    }
+
+    test.each(["commit", "lock"])("a %s of a read key is answered with a doubt, and nothing is locked", async (how) => {
+      const { world, write } = await start(read)
+      await (how === "commit" ? write(25, { b: "2" }) : world.prewrite(25, { b: "2" }))
+      const { doubtsReads, errors, onePcCommitTs } = await prewrite(world)
+      expect([doubtsReads, errors.length, onePcCommitTs]).toEqual([true, 1, 0n])
+      expect(await world.scan(40, { startKey: bytes("w") })).toEqual([])
+    })
+
+    test("reads that were repeated after the change commit, and a late copy learns of that commit", async () => {
+      const { world, write } = await start(read)
+      await write(25, { b: "1" })
+      expect(await prewrite(world, 26n)).toMatchObject({ doubtsReads: false, onePcCommitTs: 31n })
+      expect(await prewrite(world)).toMatchObject({ doubtsReads: false, onePcCommitTs: 31n })
+    })
+
+    test("a request that finds its own locks reports no doubt", async () => {
+      const { commit, world, write } = await start(read)
+      await write(25, { b: "2" })
+      await commit()
+      expect(await prewrite(world)).toMatchObject({ doubtsReads: false, errors: [], onePcCommitTs: 0n })
+    })
+  })
 })
 
 test.each([
