@@ -81,6 +81,18 @@ test.each([
   expect(late.message).toMatch(/contention at orders\[\d*\].*isolation: "snapshot"/)
 })
 
+test("one slow run does not keep the short runs after it from reserving", async () => {
+  await using t = await start()
+  let runs = 0
+  const report = async (tx) => {
+    await reads.list(tx)
+    await t.clock.pause(++runs === 1 ? 5_200 : 600)
+    await tx.in(reports).put(1, runs)
+  }
+  const insert = (i) => t.other.in(orders).put(i, 0)
+  expect([await t.beside(500, insert, () => t.db.transaction(report)), runs]).toEqual([undefined, 3])
+})
+
 describe("rows that expire while the function runs", () => {
   const waysOut =
     'Read them outside the transaction or through `db`, shorten the function, or pass isolation: "snapshot"'

@@ -167,6 +167,7 @@ export const scriptedStores = ({ servers = "ReefKV" } = {}) => {
     bodies: new Watchdog(routing),
     firstLocks: new KeyQueue(),
     holds: new Set(),
+    sharedLocks: new Map(),
     reruns: new RerunQueue()
   })
   return {

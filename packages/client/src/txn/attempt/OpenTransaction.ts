@@ -33,6 +33,7 @@ import type { Snapshot } from "../reads/Snapshot.ts"
 import { ownFound, type ReadOptions, SnapshotReads } from "../reads/SnapshotReads.ts"
 import type { Writing } from "../requests/commands.ts"
 import type { RerunLock } from "../retries/RerunLock.ts"
+import type { SharedRerunLock } from "../retries/SharedRerunLock.ts"
 import type { CommitLimit, Transaction } from "./Transaction.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
@@ -75,6 +76,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   runMs = 0
   readonly call: Call
   readonly rerunLock: RerunLock | undefined
+  readonly sharedLock: SharedRerunLock | undefined
   /** A copy of the rerun lock's `lockTs`, because a later attempt can reuse that lock and give it a timestamp. */
   private readonly rerunTs: bigint | undefined
   readonly isolation: Isolation
@@ -101,12 +103,19 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   private lastRead: Uint8Array = someKey
   private heartBeats: Fiber.Fiber<void> | undefined
 
-  constructor(parts: TxnParts, clearLocks: ClearLocks, call: Call, rerunLock?: RerunLock) {
+  constructor(
+    parts: TxnParts,
+    clearLocks: ClearLocks,
+    call: Call,
+    rerunLock?: RerunLock,
+    sharedLock?: SharedRerunLock
+  ) {
     const { isolation, nesting, signal, time } = call
     this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
     this.writes = new WriteBuffer(parts.routing.codec)
     this.call = call
     this.rerunLock = rerunLock
+    this.sharedLock = sharedLock
     this.rerunTs = rerunLock?.lockTs
     this.givenSignal = signal
     this.isolation = isolation
@@ -401,6 +410,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   end(): void {
     if (this.isOpen) this.runMs = this.parts.routing.runner.nowMs() - this.begunMs
     this.rerunLock?.keep()
+    this.sharedLock?.keepFor(this.writes)
     this.bodyLocks?.stopWaiting()
     this.isOpen = false
     this.parts.holds.delete(this)
@@ -519,7 +529,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   }
   /** True if this transaction holds locks, so that other writers may be waiting for it. */
   get blocksOthers(): boolean {
-    return this.holdsLocks || this.rerunLock?.isHeld === true
+    return this.holdsLocks || this.rerunLock?.isHeld === true || this.sharedLock !== undefined
   }
   /** True if the transaction has no start timestamp yet, because it has read nothing. */
   get isUnstarted(): boolean {

@@ -10,15 +10,17 @@ import { KeptVersions } from "../history/KeptVersions.ts"
 import { KeyQueue } from "../locks/KeyQueue.ts"
 import { TxnRequests } from "../requests/TxnRequests.ts"
 import { RerunQueue } from "../retries/RerunQueue.ts"
+import type { SharedLocks } from "../retries/SharedRerunLock.ts"
 
 export class TxnParts extends TxnRequests {
   readonly kept: KeptVersions
   readonly holds: Holds
   /** Watches the deadlines of running bodies, and of the waits before and after a body. */
   readonly bodies: Watchdog
-  /** Orders the commits of the fast path that have a key in common. */
+  /** Orders the commits of the fast path that have a key in common, and those in one range (commit/rangeTurn.ts). */
   readonly commits = new KeyQueue()
   readonly reruns = new RerunQueue()
+  readonly sharedLocks: SharedLocks = new Map()
   /** Orders the bodies that request the same key as their first lock. */
   readonly firstLocks = new KeyQueue()
 

@@ -46,6 +46,8 @@ export interface Run {
   readonly lockTs: bigint | undefined
   /** The locks that were taken before this retry, so that it does not conflict again. See RerunLock.ts. */
   readonly rerunLock: { hasLockAt(key: Uint8Array): boolean; release(): void } | undefined
+  /** Like `rerunLock`, for keys that the run does not write. See SharedRerunLock.ts. */
+  readonly sharedLock: Run["rerunLock"]
   /** True if the function has started an inner transaction. */
   hasInner: boolean
   /** The keys that inner transactions have committed since `startTs`, indexed by `mapKey`. */
@@ -83,6 +85,7 @@ export class Nesting {
   releaseRerunLocksAt(key: Uint8Array): void {
     for (let run = this.outer; run !== undefined; run = run.nesting.outer) {
       if (run.isOpen && run.rerunLock?.hasLockAt(key) === true) run.rerunLock.release()
+      if (run.isOpen && run.sharedLock?.hasLockAt(key) === true) run.sharedLock.release()
     }
   }
 

@@ -54,7 +54,9 @@ export interface CommitPlan extends Writing {
    * The reads that the store can validate itself, so that it can commit in one phase. It is only set with
    * `checksReads`.
    */
-  readonly onlyRead?: OnlyRead | undefined
+  onlyRead?: OnlyRead | undefined
+  /** How often a store that cannot confirm `onlyRead` may still answer without locking the keys. See doubtedReads.ts. */
+  doubtsLeft: number
   /**
    * The expected `forUpdateTs` of each rerun lock (RerunLock.ts), indexed by `mapKey`. If the store still has the lock
    * with that value, the key has not been written since the rerun's snapshot. An entry without a value means that any lock
@@ -129,12 +131,16 @@ export const makePlan = (
     mayCommitInPrewrite: isSmall(mutations),
     allowsAsyncCommit: isKnownToHave(txn.parts.routing, "asyncCommit"),
     checksReads: false,
+    doubtsLeft: 0,
     guards: txn.rerunLock?.guardsOf(mutations, txn.writes, startTs),
     lockedAt: txn.lockedAt,
     hasLostReply: false,
     wasDivided: false
   }
 }
+
+/** After this many doubts that have proved unfounded, a prewrite locks its keys, so that busy writers cannot starve it. */
+const doubtsMax = 2
 
 /**
  * Adds read validation to a plan. If `onlyRead` is given, the store validates the reads. Otherwise the client does
@@ -145,6 +151,8 @@ export const withReadCheck = (plan: CommitPlan, onlyRead: OnlyRead | undefined, 
   mayCommitInPrewrite: isOneRequest,
   allowsAsyncCommit: false,
   checksReads: true,
+  // A transaction with pessimistic locks must not wait for other locks while it repeats its reads.
+  doubtsLeft: isOneRequest && plan.forUpdateTs === undefined ? doubtsMax : 0,
   onlyRead
 })
 

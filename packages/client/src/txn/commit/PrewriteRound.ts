@@ -30,6 +30,8 @@ export interface Progress {
    * for keys that an earlier round locked.
    */
   mayHaveAllLocks: boolean
+  /** True while a copy of a prewrite whose reads a store has doubted could commit unnoticed. See doubtedReads.ts. */
+  hasOpenDoubt?: boolean
 }
 
 /** A prewrite request that a store has refused. */
@@ -64,11 +66,14 @@ export class PrewriteRound {
   readonly accepted: Array<Mutation> = []
   /** True if a store did not run its request, because it could not obtain a timestamp. */
   lacksTimestamp = false
+  /** True if the store has written nothing, because the transaction's reads may have changed. */
+  doubtsReads = false
   private readonly replies: Array<kvrpcpb.PrewriteResponse> = []
 
   onReply(reply: kvrpcpb.PrewriteResponse, taken: ReadonlyArray<Mutation>): void {
-    const { errors, lacksTimestamp } = reply
+    const { doubtsReads, errors, lacksTimestamp } = reply
     if (lacksTimestamp) this.lacksTimestamp = true
+    else if (doubtsReads) this.doubtsReads = true
     else if (errors.length > 0) this.refused.push({ mutations: taken, errors })
     else {
       this.accepted.push(...taken)
@@ -78,7 +83,7 @@ export class PrewriteRound {
 
   /**
    * Returns true if the stores have accepted every mutation. Even without a refusal some can be missing, because a
-   * region has split since the keys were grouped, or because of `lacksTimestamp`.
+   * region has split since the keys were grouped, or because of `lacksTimestamp` or `doubtsReads`.
    */
   isComplete({ mutations }: CommitPlan): boolean {
     return this.refused.length === 0 && this.accepted.length >= mutations.length

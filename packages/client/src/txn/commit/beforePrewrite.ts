@@ -1,5 +1,4 @@
 /** The cases in which a commit ends without a prewrite. Only the body's pessimistic locks must then be removed. */
-import { keyInRange } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Mutation } from "../buffer/Mutation.ts"
@@ -59,24 +58,20 @@ export const obstacleTo = (
 const keyOfRerun = (txn: CommittingTxn, mutations: ReadonlyArray<Mutation>): Uint8Array | undefined => {
   const { reruns } = txn.parts
   if (reruns.isEmpty || mutations.length > checkedKeysMax) return undefined
-  const key = reruns.claimedOf(mutations) ?? startOfClaimedScan(txn, mutations)
+  const key = reruns.claimedOf(mutations) ?? reruns.claimedOf(changedScans(txn, mutations).map((key) => ({ key })))
   if (key === undefined || txn.rerunLock !== undefined || txn.holdsLocks) return undefined
   return isLastAttempt(txn.call) || txn.call.nesting.isInner ? undefined : key
 }
 
 /**
- * Returns the start of a scan for which a rerun is queued, if this transaction has made that scan too and writes into
- * its range. Only one of the two could commit.
+ * Returns the start of each scan into whose range the transaction writes. Of two transactions that have such a scan in
+ * common, usually only one can commit.
  */
-const startOfClaimedScan = ({ parts, recorded }: CommittingTxn, mutations: ReadonlyArray<Mutation>) => {
-  if (recorded === undefined) return undefined
-  const { counts, ranges } = recorded.readSet
-  return [...ranges, ...counts.values()].find(
-    ({ range, scanStart }) =>
-      parts.reruns.claimedOf([{ key: scanStart }]) !== undefined &&
-      mutations.some(({ key }) => keyInRange(key, range.start, range.end))
-  )?.scanStart
-}
+export const changedScans = (
+  { recorded }: CommittingTxn,
+  mutations: ReadonlyArray<Mutation>
+): ReadonlyArray<Uint8Array> =>
+  recorded === undefined || mutations.length > checkedKeysMax ? [] : recorded.readSet.scansWith(mutations)
 
 /** Removes the body's locks after `work`, however that ends. */
 export const thenUnlock = <A, E>(txn: CommittingTxn, work: Effect.Effect<A, E>): Effect.Effect<A, E> =>

@@ -13,6 +13,7 @@ import { endsWithin, type KeyItem } from "../../contract/keys.ts"
 import type { Entry } from "../../contract/options.ts"
 import { holds } from "../../routing/RegionCache.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
+import { isLastAttempt } from "../call/Call.ts"
 import { conflictAt } from "../contract/txnErrors.ts"
 import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "../reads/ReadSet.ts"
 import type { SnapshotReads } from "../reads/SnapshotReads.ts"
@@ -30,6 +31,21 @@ const batchBytesMax = 4 * 2 ** 20
 const stepsMax = 8
 /** The maximum total size of the read keys and range bounds that a prewrite sends to the store for validation. */
 const sentBytesMax = 2 ** 18
+/**
+ * A validation that meets the locks of more transactions than this gives way. It has most likely lost, and if each
+ * member of a crowd waited for all others, the requests would grow with the square of their number.
+ */
+const awaitedTxnsMax = 4
+
+interface CheckOptions {
+  /**
+   * If true, the written keys are skipped, because the stores check them in the prewrite. If false, the values that
+   * pessimistic locks returned are compared too.
+   */
+  readonly isPrewritten: boolean
+  /** True if no transaction can be waiting for this one, so that the check waits for every lock. */
+  readonly hasNoLocks?: boolean
+}
 
 /**
  * Returns true if the reads need validation. They do not if the transaction also writes every key that it read, because
@@ -73,18 +89,14 @@ export const readsForStore = (txn: CommittingTxn, mutations: ReadonlyArray<KeyIt
   return isInRegion ? { ts: startTs, keys, ranges, emptyAt } : undefined
 }
 
-/**
- * Repeats the transaction's reads at `ts`. Returns a conflict if a result differs, and otherwise undefined. With
- * `isPrewritten`, the written keys are skipped, because the stores checked them in the prewrite. Without it, the values
- * that pessimistic locks returned are compared too.
- */
+/** Repeats the transaction's reads at `ts`. Returns a conflict if a result differs, and otherwise undefined. */
 export const checkReads = (
   txn: CommittingTxn,
   ts: bigint,
-  { isPrewritten }: { readonly isPrewritten: boolean }
+  options: CheckOptions
 ): Effect.Effect<Conflict | undefined, KvError> =>
   Effect.suspend(() => {
-    const check = new ReadCheck(txn, ts, isPrewritten)
+    const check = new ReadCheck(txn, ts, options)
     const steps = check.steps(txn.recorded?.readSet)
     const [only] = steps
     const all =
@@ -101,13 +113,15 @@ class ReadCheck {
   private readonly startTs: bigint
   private readonly ts: bigint
   private readonly isPrewritten: boolean
+  private readonly hasNoLocks: boolean
 
-  constructor(txn: CommittingTxn, ts: bigint, isPrewritten: boolean) {
+  constructor(txn: CommittingTxn, ts: bigint, { hasNoLocks = false, isPrewritten }: CheckOptions) {
     this.txn = txn
     // A transaction that has read or locked something has a timestamp.
     this.startTs = txn.startTs as bigint
     this.ts = ts
     this.isPrewritten = isPrewritten
+    this.hasNoLocks = hasNoLocks
   }
 
   steps(readSet: ReadSet | undefined): Array<Effect.Effect<void, KvError>> {
@@ -200,11 +214,20 @@ class ReadCheck {
     // rule.
     const giveWay = (locks: ReadonlyArray<kvrpcpb.LockInfo>): KvError | undefined => {
       const newer = locks.find(({ lockVersion }) => lockVersion > (txn.lockTs ?? this.startTs))
-      if (newer === undefined) return undefined
+      const lock = newer ?? (this.isCrowd(locks) ? locks[0] : undefined)
+      if (lock === undefined) return undefined
       txn.contended = scanStart
-      return conflictAt(txn.parts.routing.codec.decodeKey(newer.key), "was read, and is locked by a newer transaction")
+      const holder = newer === undefined ? "another" : "a newer"
+      return conflictAt(txn.parts.routing.codec.decodeKey(lock.key), `was read, and is locked by ${holder} transaction`)
     }
-    return txn.readsAt(this.ts, { giveWay, isCheck: this.isPrewritten })
+    return txn.readsAt(this.ts, { giveWay: this.hasNoLocks ? undefined : giveWay, isCheck: this.isPrewritten })
+  }
+
+  /** A rerun that has waited for its locks keeps its turn, and a last attempt has no other chance. */
+  private isCrowd(locks: ReadonlyArray<kvrpcpb.LockInfo>): boolean {
+    const { call, hasTwoTimestamps } = this.txn
+    const holders = new Set(locks.map(({ lockVersion }) => lockVersion))
+    return holders.size > awaitedTxnsMax && !hasTwoTimestamps && !isLastAttempt(call)
   }
 }
 

@@ -18,13 +18,15 @@
  * locks finds out whether that moment was reached, and commits the lock or rolls it back once it has expired.
  *
  * A serializable transaction within one region lists its reads in the prewrite, and the store commits it in one phase
- * if they are unchanged. Any other serializable transaction repeats its reads in the second phase (checkReads.ts).
+ * if they are unchanged. If the store doubts that, the client repeats them first (doubtedReads.ts). Any other
+ * serializable transaction repeats its reads in the second phase (checkReads.ts).
  *
  * Most transactions never get here, because fastPath.ts commits them in one phase. settle.ts handles lost replies.
  */
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
+import type { Mutation } from "../buffer/Mutation.ts"
 import { mustRead } from "../contract/txnErrors.ts"
 import { endWithoutPrewrite } from "./beforePrewrite.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
@@ -37,12 +39,18 @@ import { fitsOnePhase, prewriteInOnePhase } from "./largeOnePhase.ts"
 import { type AbortDecision, type Decision, failed, notCommitted, type Outcome } from "./Outcome.ts"
 import type { FirstRound, PrewriteFailure, Progress } from "./PrewriteRound.ts"
 import { type PrewriteResult, prewrite } from "./prewrite.ts"
+import { inRangeTurn } from "./rangeTurn.ts"
 import { isInDoubt, settlePrewrite } from "./settle.ts"
 import { commitTwoPhase } from "./twoPhase.ts"
 
 /** Commits a transaction. It must not be interrupted. It continues where the fast path has stopped. */
 export const commit = (txn: CommittingTxn, fastPath: FirstRound | NotSent): Effect.Effect<Outcome> => {
-  const outcome = Effect.catch(runSteps(txn, fastPath.type === "NotSent" ? undefined : fastPath), asFailed)
+  const steps = Effect.suspend(() => {
+    if (fastPath.type !== "NotSent") return runSteps(txn, fastPath.plan.mutations, fastPath)
+    const mutations = txn.writes.mutations()
+    return endWithoutPrewrite(txn, mutations, false) ?? inRangeTurn(txn, mutations, runSteps(txn, mutations, undefined))
+  })
+  const outcome = Effect.catch(steps, asFailed)
   // Protect the snapshot from garbage collection during the commit if reads must be validated, or on TiKV, where locks
   // do not hold back the safe point.
   return txn.recorded === undefined && isKnownToHave(txn.parts.routing, "protectedHistory")
@@ -55,9 +63,9 @@ const asFailed = (error: KvError): Effect.Effect<Outcome> => Effect.succeed(fail
 /** Fails only if the transaction cannot commit. While a prewrite may commit it, every error becomes a `Decision`. */
 const runSteps = Effect.fnUntraced(function* (
   txn: CommittingTxn,
+  mutations: ReadonlyArray<Mutation>,
   sent: FirstRound | undefined
 ): Effect.fn.Return<Outcome, KvError> {
-  const mutations = sent?.plan.mutations ?? txn.writes.mutations()
   const ended = endWithoutPrewrite(txn, mutations, sent !== undefined)
   if (ended !== undefined) return yield* ended
 

@@ -16,7 +16,7 @@ const absenceLead = composeTimestamp(250, 0)
 
 const checkedReads = (
   codec: KeyCodec,
-  { maxCommitTs, minCommitTs }: CommitPlan,
+  { doubtsLeft, maxCommitTs, minCommitTs }: CommitPlan,
   { emptyAt, keys, ranges, ts }: OnlyRead
 ): Pick<CommitPlan, "maxCommitTs"> & Pick<kvrpcpb.PrewriteRequest, "reads"> => {
   const encoded = (range: Range): kvrpcpb.KeyRange => {
@@ -35,7 +35,8 @@ const checkedReads = (
       ranges: ranges.map(encoded),
       readTs: ts,
       checkTs: minCommitTs - 1n,
-      emptyRanges
+      emptyRanges,
+      noLocksInDoubt: doubtsLeft > 0
     }
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Mutation } from "../buffer/Mutation.ts"
 import { QueueWait } from "../locks/QueueWait.ts"
-import { obstacleTo } from "./beforePrewrite.ts"
+import { changedScans, obstacleTo } from "./beforePrewrite.ts"
 import { isOneSmallRequest, makePlan, withReadCheck } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { needsCheck, readsForStore } from "./checkReads.ts"
@@ -37,13 +37,18 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
     txn.writes.hasHiddenInserts ||
     obstacleTo(txn, mutations, sinceMs) !== undefined ||
     !isOneSmallRequest(txn, mutations) ||
-    (checksReads && onlyRead === undefined)
+    (checksReads && onlyRead === undefined) ||
+    // Beside other commits, such a transaction needs a turn that lasts until its outcome is known (rangeTurn.ts).
+    (commits.size > 0 && changedScans(txn, mutations).length > 0)
   ) {
     return void done(notSent)
   }
 
   // Wait behind this client's earlier commits of the same keys.
-  const wait = new QueueWait(txn.parts, commits, () => mutations.map(({ key }) => key))
+  const wait = new QueueWait(txn.parts, commits, () => [
+    ...mutations.map(({ key }) => key),
+    ...changedScans(txn, mutations)
+  ])
   const { awaitedIndex } = wait.position
   const leave = (result: FastPathResult): void => {
     wait.leave()

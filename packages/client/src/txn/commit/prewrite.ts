@@ -11,7 +11,8 @@ import { LockWait } from "../locks/LockWait.ts"
 import type { CommitPlan } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { prewriteCommand } from "./commitCommands.ts"
-import { type CommitDecision, timeIsOver } from "./Outcome.ts"
+import { checkDoubtedReads } from "./doubtedReads.ts"
+import { type CommitDecision, type Conflict, timeIsOver } from "./Outcome.ts"
 import {
   type FirstRound,
   type NeedsSecondPhase,
@@ -47,6 +48,7 @@ const runRounds = Effect.fnUntraced(function* (
   first: PrewriteRound | undefined
 ): Effect.fn.Return<PrewriteResult, KvError> {
   const wait = new LockWait(txn.parts, txn.clearLocks, txn.call)
+  let changed: Conflict | undefined
   for (let round = first; ; round = undefined) {
     if (round === undefined) {
       const obstacle = yield* checkBeforeRound(txn, plan)
@@ -59,9 +61,16 @@ const runRounds = Effect.fnUntraced(function* (
     for (const one of round.accepted) progress.accepted.add(one)
     progress.mayHaveAllLocks = progress.accepted.size === plan.mutations.length
     if (round.lacksTimestamp) {
-      const changed = withoutStoreTimestamp(txn, plan, mayHaveWritten(plan, progress))
-      const failure = yield* Effect.match(changed, { onSuccess: () => undefined, onFailure: refused })
+      const replanned = withoutStoreTimestamp(txn, plan, mayHaveWritten(plan, progress))
+      const failure = yield* Effect.match(replanned, { onSuccess: () => undefined, onFailure: refused })
       if (failure !== undefined) return failure
+    }
+    // Only an answer after the change was found proves that no copy of the request commits (doubtedReads.ts).
+    if (changed !== undefined && !round.lacksTimestamp) progress.hasOpenDoubt = false
+    if (round.doubtsReads) {
+      if (changed !== undefined) return refused(changed.error)
+      progress.hasOpenDoubt = true
+      changed = yield* checkDoubtedReads(txn, plan)
     }
     const failure = yield* handleRefusals(txn, plan, progress, round, wait)
     if (failure !== undefined) return failure

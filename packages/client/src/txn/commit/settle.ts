@@ -55,6 +55,7 @@ export const isInDoubt = (
   if (!plan.mayCommitInPrewrite) return false
   // A store of another version may have declined the repeated request although the first one had committed.
   if (result.type === "NeedsSecondPhase") return plan.hasLostReply
+  if (progress.hasOpenDoubt === true) return true
   return result.error.reason === "undetermined" || plan.hasLostReply || progress.mayHaveAllLocks
 }
 

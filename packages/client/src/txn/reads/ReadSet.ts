@@ -6,7 +6,7 @@
 import { keyInRange, mapKey, slabCopy } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../../contract/KvError.ts"
-import type { Range } from "../../contract/keys.ts"
+import type { KeyItem, Range } from "../../contract/keys.ts"
 import type { Entry, Isolation } from "../../contract/options.ts"
 import { endId, RangeSet } from "../buffer/RangeSet.ts"
 import type { BufferMark } from "../buffer/WriteBuffer.ts"
@@ -125,6 +125,18 @@ export class ReadSet {
     // A read that only checked that the key exists is not affected by a put.
     if (read !== undefined && read.isPresence !== true) return true
     return this.scanned?.all.has(id) === true || this.counted?.has(id) === true
+  }
+
+  /** Returns the start of each scan or count whose range contains one of the keys. */
+  scansWith(items: ReadonlyArray<KeyItem>): ReadonlyArray<Uint8Array> {
+    const { counted, scanned } = this
+    if (scanned === undefined && counted === undefined) return []
+    const inside = items.filter(({ key }) => scanned?.all.has(mapKey(key)) || counted?.has(mapKey(key)))
+    if (inside.length === 0) return []
+    const reads = [...this.ranges, ...this.counts.values()].filter(({ range }) =>
+      inside.some(({ key }) => keyInRange(key, range.start, range.end))
+    )
+    return [...new Map(reads.map(({ scanStart }) => [mapKey(scanStart), scanStart])).values()]
   }
 
   /** Records the read of a key. The arguments are copied, so the caller may change them afterwards. */

@@ -33,7 +33,7 @@ export const smallRerunKeysMax = 16
  * A rerun releases its locks and its queue position after waiting this long for the same transaction. That
  * transaction's function may be waiting for a write that is queued behind this rerun.
  */
-const stalledMsMin = 1_000
+export const stalledMsMin = 1_000
 /**
  * The TTL of a small rerun lock is this time plus the time for which the function may hold it. That is shorter than the
  * TTL of other locks. If a client is killed, all writers of a hot row wait until its locks expire, whereas a rerun lock
@@ -67,14 +67,14 @@ export class RerunLock implements Holder, Watched {
   /** Which of its locks a rerun with repeated keys has released for other transactions, and must take again. */
   private givenUp: "none" | "some" | "all" = "none"
 
-  constructor(parts: RetryParts, clearLocks: ClearLocks, call: Call, keys: RerunKeys) {
+  constructor(parts: RetryParts, clearLocks: ClearLocks, call: Call, keys: RerunKeys, { isQueued = true } = {}) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
     this.keys = keys
     // A nested transaction skips the client's queue, because the earlier reruns may be waiting for a lock of its outer
     // transaction.
-    this.position = call.nesting.isInner ? undefined : parts.reruns.enter(keys.all)
+    this.position = call.nesting.isInner || !isQueued ? undefined : parts.reruns.enter(keys.all)
   }
 
   /** The start timestamp of the locks in the stores, or undefined if the rerun has not requested any. */
@@ -108,17 +108,19 @@ export class RerunLock implements Holder, Watched {
 
   /**
    * Waits for this client's earlier reruns on the same keys. A timeout, an abort or the closing of the client ends the
-   * wait, and releases the rerun lock.
+   * wait, and releases the rerun lock. With `mayRunEarly`, so does `RerunQueue.onTurnEnded`.
    */
-  awaitPosition(): Effect.Effect<void> {
+  awaitPosition({ mayRunEarly = false } = {}): Effect.Effect<void> {
     const { position } = this
     const { signal, time } = this.call
     if (position?.isWaiting !== true || signal?.aborted === true) return Effect.void
     return Effect.callback((resume) => {
       const giveUp = (): void => this.release()
+      const stopListening = mayRunEarly ? this.parts.reruns.whenWritesStop(this.keys.all, giveUp) : undefined
       const end = (): void => {
         this.onWaitEnded = undefined
         this.parts.bodies.delete(this)
+        stopListening?.()
         signal?.removeEventListener("abort", giveUp)
         // Yield, so that the transaction that just released its rerun lock continues first.
         resume(Effect.yieldNow)

@@ -5,6 +5,9 @@
  * A transaction waits in this queue before it waits in the store's lock queue. This queue costs no request, and is
  * sufficient while all writers of a key are in this client. If other clients write the key too, it lets only one
  * transaction of this client wait in the store at a time.
+ *
+ * Reruns often stop writing, for example once the last seat is booked. Those that still wait would then take turns only
+ * to read, so the queue lets them run at once.
  */
 import { ChurnMap, mapKey } from "@reefkv/wire"
 import type { KvError } from "../../contract/KvError.ts"
@@ -16,11 +19,17 @@ import { KeyQueue, type QueuePosition } from "../locks/KeyQueue.ts"
  * the newest writer of its key.
  */
 const ownCommitsMax = 64
+/** The writes of a key count as stopped after this many turns in a row without a write. */
+const idleTurnsMin = 2
 
 interface Claimed {
   positions: number
   /** True if the previous rerun found that another client writes the key too. */
   isShared: boolean
+  /** The number of turns without a write since the last turn with one. */
+  idleTurns: number
+  /** The callbacks of `whenWritesStop`. */
+  listeners?: Set<() => void>
   /**
    * The cached conflict error for this key. Every call on a hot row needs it, and creating an error with a stack trace
    * each time would be a large part of a call's cost.
@@ -43,7 +52,7 @@ export class RerunQueue {
     for (const key of keys) {
       const id = mapKey(key)
       const claimed = this.claimed.get(id)
-      if (claimed === undefined) this.claimed.set(id, { positions: 1, isShared: false })
+      if (claimed === undefined) this.claimed.set(id, { positions: 1, isShared: false, idleTurns: 0 })
       else claimed.positions++
     }
     return this.queue.enter(() => keys)
@@ -56,6 +65,28 @@ export class RerunQueue {
       if (claimed !== undefined && --claimed.positions === 0) this.claimed.delete(id)
     }
     this.queue.leave(position)
+  }
+
+  /** Calls `listener` if the reruns of a key stop writing. Returns a function that removes the listener. */
+  whenWritesStop(keys: ReadonlyArray<Uint8Array>, listener: () => void): () => void {
+    const all = keys.flatMap((key) => this.claimed.get(mapKey(key)) ?? [])
+    for (const claimed of all) {
+      claimed.listeners ??= new Set()
+      claimed.listeners.add(listener)
+    }
+    return () => {
+      for (const { listeners } of all) listeners?.delete(listener)
+    }
+  }
+
+  /** Records the end of a call that had the turn for the keys. Call this before `leave`. */
+  onTurnEnded(keys: ReadonlyArray<Uint8Array>, { hasWritten }: { readonly hasWritten: boolean }): void {
+    for (const key of keys) {
+      const claimed = this.claimed.get(mapKey(key))
+      if (claimed === undefined) continue
+      claimed.idleTurns = hasWritten ? 0 : claimed.idleTurns + 1
+      if (claimed.idleTurns >= idleTurnsMin) for (const listener of claimed.listeners ?? []) listener()
+    }
   }
 
   /** Returns the first of the keys for which a rerun holds or awaits a rerun lock. */

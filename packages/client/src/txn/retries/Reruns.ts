@@ -6,25 +6,26 @@
  * Transactions that read a range and write into it take turns, also across clients. A rerun that loses in its range
  * keeps its position in the client's queue, and runs next with the range reserved. Without the reservation, the first
  * attempts of other clients would overtake it for as long as they keep coming, because they write other keys.
+ *
+ * Transactions that only read the lost key or range do not take turns. They run again at once, and after a second such
+ * conflict they share a lock (SharedRerunLock.ts).
  */
-import { compareBytes, keyInRange, mapKey } from "@reefkv/wire"
+import { compareBytes, mapKey } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
 import { Backoff } from "../../time/backoff.ts"
-import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
 import type { Run } from "../call/Nesting.ts"
 import { timeForWrites } from "../call/TimeLimit.ts"
 import { ExpiredRead } from "../contract/txnErrors.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
-import type { ReadSet } from "../reads/ReadSet.ts"
-import type { RecordedReads } from "../reads/RecordedReads.ts"
-import { type RerunKeys, RerunLock, smallRerunKeysMax } from "./RerunLock.ts"
-import type { RetryParts } from "./RetryParts.ts"
-import { keysPerRegion, rangesAround } from "./reservedRanges.ts"
+import { type RerunKeys, RerunLock, smallRerunKeysMax, stalledMsMin } from "./RerunLock.ts"
+import { hasScanned, keysPerRegion, rangesAround } from "./reservedRanges.ts"
+import { type SharedNeeds, SharedRerunLock, type SharingParts } from "./SharedRerunLock.ts"
+import { isSharedLoss, type Loser, precede, rangesToShare } from "./sharing.ts"
 
 /**
  * The number of conflicting keys that are remembered. It is limited because locking each key costs a request. The
@@ -48,35 +49,37 @@ const holdMsMin = 200
  */
 const rollbackWaitMsMax = 1_000
 /**
- * The longest time for which a function may keep writers out of ranges. A function that has taken longer reserves none.
- * It could not run three times within the default timeout either.
+ * The longest time for which a function may keep writers out of ranges. After a run that has taken longer, the next
+ * run reserves none, because it would lose them before its commit.
  */
 const reservedMsMax = 5_000
-/** A rerun reserves its reads after this many conflicts on them. A single conflict is common, and rarely repeats. */
+/** A rerun locks or reserves its reads after this many conflicts on them. A single conflict is common, and rarely repeats. */
 const lostReadsMin = 2
 
 /** An attempt that has ended in a conflict. OpenTransaction.ts describes the members. */
-export interface LostAttempt extends Run {
-  readonly writes: WriteBuffer
-  readonly conflict: KvError | undefined
-  readonly contended: Uint8Array | undefined
-  readonly reservationLock: Uint8Array | undefined
+export interface LostAttempt extends Run, Loser {
   readonly winnerTs: bigint | undefined
   readonly lockTs: bigint | undefined
   readonly runMs: number
-  readonly recorded: RecordedReads | undefined
+}
+
+interface LostKey {
+  readonly key: Uint8Array
+  /** True if the rerun may share its lock on the key. See `isSharedLoss`. */
+  readonly isShared: boolean
 }
 
 export class Reruns {
   rerunLock: RerunLock | undefined
-  private readonly parts: RetryParts
+  sharedLock: SharedRerunLock | undefined
+  private readonly parts: SharingParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
   /**
    * The keys that conflicted, oldest first. They are indexed by `mapKey`, or by the scanned range in which the conflict
    * was found.
    */
-  private readonly lost = new Map<string, Uint8Array>()
+  private readonly lost = new Map<string, LostKey>()
   private readonly backoff = new Backoff()
   /** The `mapKey` of each key that the last run wrote. */
   private written: ReadonlyArray<string> | undefined
@@ -85,10 +88,16 @@ export class Reruns {
   /** The number of conflicts on reads that a lock on the key of an earlier conflict would not have prevented. */
   private lostReads = 0
   private reserved: ReadonlyArray<Range> = []
+  /** The number of conflicts for which `isSharedLoss` was true. */
+  private sharedLosses = 0
+  private hasMetReservation = false
+  /** True if the function writes into a range in which it has lost, so that its own lock must have the reservation. */
+  private changesLostRange = false
   private needsLocks = false
+  private hasRunEarly = false
   private longestRunMs = 0
 
-  constructor(parts: RetryParts, clearLocks: ClearLocks, call: Call) {
+  constructor(parts: SharingParts, clearLocks: ClearLocks, call: Call) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.call = call
@@ -108,20 +117,26 @@ export class Reruns {
     call.nesting.releaseRerunLocksAt(reservationLock ?? key)
     call.contention.key = key
     this.countWait()
+    const isShared = isSharedLoss(call, txn, key)
     if (reservationLock === undefined) this.rememberRepeated(txn, key)
-    this.rememberReads(txn, key)
-    // A lock cannot prevent inserts into a range. So after a conflict in a range, all readers of the range queue for
-    // its start key, whichever key each of them conflicted on.
-    // The writers of a reserved range queue for the lock that reserves it.
-    this.remember(reservationLock ?? contended ?? key)
+    this.rememberReads(txn, key, isShared)
+    // A lock cannot prevent inserts into a range. So after a conflict in a range, all readers of the range lock its
+    // start key, whichever key each of them conflicted on.
+    // The writers of a reserved range wait for the lock that reserves it.
+    this.remember(reservationLock ?? contended ?? key, isShared)
     // A rerun that is about to take its first locks, with a reservation, needs no further key. Another key would cost it
     // its position in the queue.
-    const triesReservation = this.reserved.length > 0 && rerunLock?.lockTs === undefined
-    if (contended !== undefined && rerunLock !== undefined && !triesReservation) {
-      this.remember(key, `range ${mapKey(contended)}`)
+    const triesReservation = this.reserved.length > 0 && !this.hasStoreLocks
+    if (contended !== undefined && (isShared ? this.sharedLosses > 0 : rerunLock !== undefined) && !triesReservation) {
+      this.remember(key, isShared, `range ${mapKey(contended)}`)
+    }
+    if (isShared) {
+      this.sharedLosses++
+      this.hasMetReservation ||= reservationLock !== undefined
     }
     const isOtherClient = winnerTs !== undefined && !parts.reruns.isOwn(winnerTs)
-    this.needsLocks ||= isOtherClient || rerunLock !== undefined || call.nesting.isInner || this.repeated.length > 0
+    this.needsLocks ||= !isShared && (isOtherClient || rerunLock !== undefined)
+    this.needsLocks ||= call.nesting.isInner || this.repeated.length > 0
   }
 
   /** Waits until the function can run again. Fails with `conflict` if the call times out first. */
@@ -133,8 +148,12 @@ export class Reruns {
         this.countWait()
         return call.contention.named(conflict)
       }
-      const isHelpless = conflict.keyHex === undefined || this.rerunLock?.lockTs !== undefined
-      const keys = this.rerunKeys()
+      const isHelpless = conflict.keyHex === undefined || this.hasStoreLocks
+      const isLast = call.contention.attempts + 1 >= call.attemptsMax
+      const wantedMs = Math.max(holdMsMin, 2 * this.longestRunMs)
+      const holdMs = this.reserved.length === 0 ? wantedMs : Math.min(wantedMs, reservedMsMax)
+      const { keys, shared } = this.planLocks(txn, holdMs, isLast)
+      this.releaseShare()
       if (isHelpless || txn.hasInner || !this.holdsExactly(keys.all)) this.end()
       // Back off if the conflict has no key, or happened despite locks in the stores, because a rerun lock may not
       // prevent the next conflict. Also back off after an inner transaction, so that it can receive its response if the
@@ -144,31 +163,108 @@ export class Reruns {
       if ((isHelpless && !takesTurns) || txn.hasInner) yield* parts.pause(this.backoff, call.time.deadlineMs, givenUp)
       const repeated = call.nesting.checkRerun(txn)
       if (repeated !== undefined) return yield* repeated
-      if (keys.all.length === 0) return
       if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(txn, keys)
-      const rerunLock = this.rerunLock ?? new RerunLock(parts, this.clearLocks, call, keys)
-      this.rerunLock = rerunLock
-      yield* rerunLock.awaitPosition()
+      if (keys.all.length > 0) yield* this.awaitPosition(keys, isLast)
+      if (keys.all.length === 0 && shared === undefined) return
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
-      const wantedMs = Math.max(holdMsMin, 2 * this.longestRunMs)
-      const holdMs = this.reserved.length === 0 ? wantedMs : Math.min(wantedMs, reservedMsMax)
-      const isLast = call.contention.attempts + 1 >= call.attemptsMax
-      if (rerunLock.isHeld && (this.needsLocks || isLast || keys.all.some((key) => parts.reruns.isShared(key)))) {
+      const locking = this.lockInStores(holdMs, shared, isLast)
+      if (locking !== undefined) {
         this.countWait()
-        const locking = rerunLock.lock(holdMs, this.reserved)
         const isOtherKey = txn.reservationLock !== undefined || txn.contended !== undefined
         const named = isOtherKey ? this.asWaitFor(conflict, locking) : locking
         yield* parts.until(call.time.deadlineMs, named, () => Effect.fail(givenUp()))
       }
       this.countWait()
       // A rerun lock with many keys gets more time, because releasing it too early wastes all of its lock requests.
-      rerunLock.limitTo(runner.nowMs() + holdMs + timeForWrites(keys.repeated.length, 0))
+      const dueMs = runner.nowMs() + holdMs + timeForWrites(keys.repeated.length, 0)
+      this.rerunLock?.limitTo(dueMs)
+      this.sharedLock?.limitTo(dueMs)
     })
   }
 
+  onCallEnded(outcome: { readonly hasWritten: boolean }): void {
+    const { rerunLock } = this
+    if (rerunLock?.isHeld === true && !rerunLock.isLarge) this.parts.reruns.onTurnEnded(rerunLock.keys.all, outcome)
+    this.end()
+  }
+
   end(): void {
+    this.releaseShare()
     this.rerunLock?.release()
     this.rerunLock = undefined
+  }
+
+  private releaseShare(): void {
+    this.sharedLock?.release()
+    this.sharedLock = undefined
+  }
+
+  private get hasStoreLocks(): boolean {
+    return this.rerunLock?.lockTs !== undefined || this.sharedLock !== undefined
+  }
+
+  /** Divides the keys between the rerun's own lock and one that it shares. */
+  private planLocks(
+    txn: LostAttempt,
+    holdMs: number,
+    isLast: boolean
+  ): { readonly keys: RerunKeys; readonly shared?: SharedNeeds } {
+    const all = [...this.lost.values()]
+    const keys = this.rerunKeys(all.filter(({ isShared }) => !isShared))
+    const sharedKeys = sortedSet(all.flatMap(({ isShared, key }) => (isShared ? [key] : [])))
+    const needsShare = this.sharedLosses >= lostReadsMin || this.hasMetReservation || isLast
+    if (sharedKeys.length === 0 || !needsShare) return { keys }
+    const ranges = rangesToShare(txn.writes, this.reserved.length > 0 ? txn.recorded?.readSet : undefined, sharedKeys)
+    if (ranges === undefined || !(precede(sharedKeys, keys.all) || precede(keys.all, sharedKeys))) {
+      this.needsLocks = true
+      return { keys: this.rerunKeys(all) }
+    }
+    // A reader that has lost although it had requested the lock waits until it has it.
+    const isPatient = this.sharedLosses > lostReadsMin || this.hasMetReservation || isLast
+    return { keys, shared: { ...ranges, keys: sharedKeys, holdMs, isPatient } }
+  }
+
+  private awaitPosition(keys: RerunKeys, isLast: boolean): Effect.Effect<void> {
+    const rerunLock = this.rerunLock ?? new RerunLock(this.parts, this.clearLocks, this.call, keys)
+    this.rerunLock = rerunLock
+    // A call runs early only once. Otherwise each caller that writes nothing could cost all others a run.
+    const mayRunEarly = !this.hasRunEarly && !isLast && !rerunLock.isLarge
+    return Effect.map(rerunLock.awaitPosition({ mayRunEarly }), () => {
+      if (rerunLock.isHeld) return
+      this.hasRunEarly = true
+      this.rerunLock = undefined
+    })
+  }
+
+  /** Takes the locks that the next run needs in the stores. Returns undefined if it needs none. */
+  private lockInStores(
+    holdMs: number,
+    shared: SharedNeeds | undefined,
+    isLast: boolean
+  ): Effect.Effect<void, KvError> | undefined {
+    const { call, parts, rerunLock } = this
+    const needsOwn =
+      rerunLock?.isHeld === true &&
+      (this.needsLocks || isLast || rerunLock.keys.all.some((key) => parts.reruns.isShared(key)))
+    const reserved = shared === undefined || this.changesLostRange ? this.reserved : []
+    const lockOwn = needsOwn ? rerunLock.lock(holdMs, reserved) : undefined
+    if (shared === undefined) return lockOwn
+    // The stores' deadlock detector does not see that the two locks belong together. So they are taken in key order,
+    // and each is kept only for a limited time while the rerun waits for the other.
+    const stalledAtMs = (): number => parts.routing.runner.nowMs() + stalledMsMin
+    const share = Effect.suspend(() => {
+      rerunLock?.limitTo(stalledAtMs())
+      const sharedLock = new SharedRerunLock(parts, this.clearLocks, call, shared)
+      this.sharedLock = sharedLock
+      return Effect.map(sharedLock.take(), () => {
+        rerunLock?.keep()
+        sharedLock.limitTo(stalledAtMs())
+      })
+    })
+    if (lockOwn === undefined) return share
+    return precede(shared.keys, rerunLock?.keys.all ?? [])
+      ? Effect.andThen(share, lockOwn)
+      : Effect.andThen(lockOwn, share)
   }
 
   /**
@@ -222,14 +318,14 @@ export class Reruns {
   }
 
   /** Decides whether the rerun lock should also cover all that the last run has read (reservedRanges.ts). */
-  private rememberReads(txn: LostAttempt, lostKey: Uint8Array): void {
+  private rememberReads(txn: LostAttempt, lostKey: Uint8Array, isShared: boolean): void {
     const { contention, isolation } = this.call
     const { routing } = this.parts
     const readSet = txn.recorded?.readSet
     if (isolation !== "serializable" || readSet === undefined) return
     const obstacle = !isKnownToHave(routing, "reservedRanges")
       ? "TiKV cannot reserve what a transaction reads"
-      : this.longestRunMs > reservedMsMax
+      : txn.runMs > reservedMsMax
         ? `Its reads were not reserved, because a run took more than ${reservedMsMax / 1_000} s`
         : undefined
     if (obstacle !== undefined) this.reserved = []
@@ -237,6 +333,7 @@ export class Reruns {
     // The holder of the reservation has read the range that this transaction reads and extends, so they take turns.
     if (obstacle === undefined && reservationLock !== undefined && hasScanned(readSet, lostKey)) {
       this.reserved = rangesAround(readSet)
+      this.changesLostRange = true
     }
     const isRange = contended !== undefined
     if (contention.readKey === undefined || !(isRange || readSet.has(lostKey))) return
@@ -247,9 +344,11 @@ export class Reruns {
     const isNewLoss = isRange || !this.lost.has(`key ${mapKey(lostKey)}`)
     // A call that has given way to the reruns of a range has lost there once already.
     const hasQueued = isRange && this.lost.has(`key ${mapKey(contended)}`)
-    if (obstacle !== undefined || !isNewLoss || (++this.lostReads < lostReadsMin && !hasQueued)) return
+    if (isNewLoss) this.lostReads++
+    this.changesLostRange ||= !isShared
+    if (obstacle !== undefined || (this.lostReads < lostReadsMin && !hasQueued)) return
     this.reserved = rangesAround(readSet)
-    for (const key of keysPerRegion(routing.cache, this.reserved, lostKey)) this.remember(key)
+    for (const key of keysPerRegion(routing.cache, this.reserved, lostKey)) this.remember(key, isShared)
   }
 
   /**
@@ -266,16 +365,16 @@ export class Reruns {
     return parts.until(untilMs, Deferred.await(rollback), () => Effect.succeed(false))
   }
 
-  private remember(key: Uint8Array, name = `key ${mapKey(key)}`): void {
+  private remember(key: Uint8Array, isShared: boolean, name = `key ${mapKey(key)}`): void {
     this.lost.delete(name)
-    this.lost.set(name, key)
+    this.lost.set(name, { key, isShared })
     const [oldest] = this.lost.keys()
     if (oldest !== undefined && this.lost.size > lostKeysMax) this.lost.delete(oldest)
   }
 
-  private rerunKeys(): RerunKeys {
+  private rerunKeys(lostKeys: ReadonlyArray<LostKey>): RerunKeys {
     const { repeated } = this
-    const lost = sortedSet([...this.lost.values()])
+    const lost = sortedSet(lostKeys.map(({ key }) => key))
     return { lost, repeated, all: repeated.length === 0 ? lost : sortedSet([...repeated, ...lost]) }
   }
 
@@ -284,9 +383,6 @@ export class Reruns {
     contention.waitedMs = this.parts.routing.runner.nowMs() - time.startMs
   }
 }
-
-const hasScanned = ({ counts, ranges }: ReadSet, key: Uint8Array): boolean =>
-  [...ranges, ...counts.values()].some(({ range }) => keyInRange(key, range.start, range.end))
 
 const notKeptOut =
   "Reserving its reads did not keep the writers out. That needs the right to write those keys, and a function that does not wait for such a write"

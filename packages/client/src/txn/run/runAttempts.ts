@@ -39,12 +39,14 @@ export const runAttempts = <A, E, R>(
 ): Effect.Effect<A, E | KvError, R> => {
   const { attemptsMax, contention, nesting, time } = call
   let reruns: Reruns | undefined
+  let hasWritten = false
   const all = Effect.gen(function* () {
     for (let ended = first; ; ended = undefined) {
-      const txn = ended?.txn ?? new OpenTransaction(parts, clearLocks, call, reruns?.rerunLock)
+      const txn = ended?.txn ?? new OpenTransaction(parts, clearLocks, call, reruns?.rerunLock, reruns?.sharedLock)
       const exit = ended?.exit ?? (yield* Effect.exit(restore(runBody(txn))))
       const outcome = yield* endAttempt(txn, exit, ended?.fastPath)
       if (outcome.type === "Committed") {
+        hasWritten = txn.writtenKeyCount > 0
         txn.rerunLock?.onCommitted(txn.writes)
         nesting.onCommitted(txn.writes)
         return yield* exit
@@ -66,7 +68,7 @@ export const runAttempts = <A, E, R>(
   return Effect.ensuring(
     Effect.mapError(all, explain<E>),
     Effect.sync(() => {
-      reruns?.end()
+      reruns?.onCallEnded({ hasWritten })
       nesting.end()
     })
   )

@@ -25,3 +25,13 @@ test("the last 64 commits count as the client's own", () => {
   for (let ts = 1n; ts <= 65n; ts++) queue.onCommit(ts)
   expect([1n, 2n, 65n, 66n].map((ts) => queue.isOwn(ts))).toEqual([false, true, true, false])
 })
+
+test("the writes of a key stop after two turns in a row without a write", () => {
+  const [queue, keys] = [new RerunQueue(), keysOf("a")]
+  queue.enter(keys)
+  const calls = [0, 0]
+  queue.whenWritesStop(keys, () => calls[0]++)
+  queue.whenWritesStop(keys, () => calls[1]++)()
+  const callsAfter = (hasWritten: boolean) => queue.onTurnEnded(keys, { hasWritten }) ?? calls.join()
+  expect([false, true, false, false].map(callsAfter)).toEqual(["0,0", "0,0", "0,0", "1,0"])
+})

@@ -89,12 +89,12 @@ describe("locks in the stores", () => {
   })
 
   test("are not requested after the client was closed", () => {
-    const { fork, onLost, parts, reruns, advance } = setUp()
+    const { fork, onLost, parts, reruns, advance, sent } = setUp()
     parts.reruns.enter(keysOf("a"))
     fork(onLost("a", otherClient))
     parts.bodies.close()
     advance()
-    expect(reruns.rerunLock.lockTs).toBeUndefined()
+    expect([reruns.rerunLock, sent("pessimisticLock")]).toEqual([undefined, []])
   })
 })
 
