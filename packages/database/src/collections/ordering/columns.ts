@@ -7,13 +7,14 @@ import { rowsOf } from "../../format/layout.ts"
 import { type FieldPicker, fieldPickerOf } from "../../format/pickFields.ts"
 import { shown } from "../../format/shown.ts"
 import { treeOf } from "../../schemas/libraries/treeOf.ts"
+import { withAbsent } from "../../schemas/migrations/withDefaults.ts"
 import { isUnchecked, mayHaveDefaults } from "../../schemas/structure/parts.ts"
-import type { Schema } from "../../schemas/tree/Schema.ts"
+import { andThen, type Schema } from "../../schemas/tree/Schema.ts"
 import { returned } from "../../schemas/unknownFields/hidden.ts"
 import { fieldTestOf } from "../../schemas/validation/readCheck.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Listed, Pages } from "../queries/Query.ts"
-import { readValue } from "../rows/readValue.ts"
+import { computedAmong, lacksAny, readValue, valueWithTimes } from "../rows/readValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import { foldedPart, type Part, partOf, typeNameOf, whyUnordered } from "./order.ts"
 import { nestedValueOf, type ValuePath, valuePathOf } from "./paths.ts"
@@ -82,6 +83,8 @@ export class ColumnReader {
   private readonly mayAddFields: boolean
   /** For each field to decode, a test that fails if a read might refuse the row for that field. */
   private readonly tests: ReadonlyArray<(value: unknown) => boolean>
+  /** The columns that a transform may compute for an old row. An index has such values, so a scan must have them too. */
+  private readonly computed: ReadonlyArray<string>
   /** The positions of the columns that are paths. */
   private readonly nested: Array<number> = []
   /** The fields to decode: the columns, followed by the top-level field of each path. */
@@ -105,6 +108,8 @@ export class ColumnReader {
     this.pick = fields.every((on) => typeof on === "string") ? fieldPickerOf(fields) : undefined
     this.tests = fields.flatMap((on) => (typeof on === "string" ? fieldTestOf(schema, on) : []))
     this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(treeOf(schema))
+    const named = columns.flatMap(({ on }) => (typeof on === "string" ? on : []))
+    this.computed = computedAmong(definition, named)
   }
 
   /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */
@@ -126,7 +131,8 @@ export class ColumnReader {
       if (this.nested.length > 0) this.followPaths(key)
       return undefined
     }
-    const value = readValue(this.definition, row, key, this.shapes)
+    const read = readValue(this.definition, row, key, this.shapes)
+    const value = this.computed.length === 0 ? read : this.withComputed(read, { key, row })
     return value instanceof Promise ? this.fillLater(value, key) : this.fillFrom(value, key)
   }
 
@@ -168,6 +174,15 @@ export class ColumnReader {
   private tryPick(encoded: Uint8Array): boolean {
     const { pick, values } = this
     return pick?.(encoded, values) === true && !(this.mayAddFields && values.includes(undefined)) && this.fitsSchema()
+  }
+
+  /** Adds the computed columns that the result of a read lacks. */
+  private withComputed(read: unknown, { key, row }: Pick<Listed, "key" | "row">): unknown {
+    return andThen(read, (value) => {
+      if (!lacksAny(value, this.computed)) return value
+      const computing = valueWithTimes(this.definition, row, key, this.shapes, { computes: true })
+      return andThen(computing, (whole) => withAbsent(value, whole))
+    })
   }
 
   private followPaths(stored: Uint8Array): void {

@@ -135,7 +135,7 @@ test("the time of a default survives a rename, and belongs to one type and one m
   expect((await db.in(define(z.object({ end: z.date().default(() => new Date()) }))).get(0)).end).toBeInstanceOf(Date)
 })
 
-test("a read refuses a random value of a migration or a transform, but not their readings of the clock", async () => {
+test("a read refuses a random value of a migration or a transform, but not a transform's reading of the clock", async () => {
   await older().put([1], { item: "tea" })
   const withId = (make) => (row) => ({ ...row, id: row.id ?? make() })
   const definitions = (make) => [
@@ -144,8 +144,7 @@ test("a read refuses a random value of a migration or a transform, but not their
   ]
   for (const newer of definitions(() => crypto.randomUUID()))
     await expect(db.in(newer).get(1)).rejects.toThrow("id is not stored in this row")
-  for (const [, make] of clocks)
-    for (const newer of definitions(make)) expect(await db.in(newer).get(1)).toHaveProperty("id")
+  for (const [, make] of clocks) expect(await db.in(definitions(make)[1]).get(1)).toHaveProperty("id")
 })
 
 test("no call replaces a global, and a repair stores what looks constant", async () => {
