@@ -31,7 +31,7 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
   const standby = withStandby(raw, options, clock)
   const { background } = standby
   const store = internalStore(standby)
-  const unfilled = new UnfilledUnique(clock, leaseMs, (definition) => indexer.fillUnique(definition), timeoutMs)
+  const unfilled = new UnfilledUnique(clock, leaseMs, () => indexer, timeoutMs)
   const shapes = new Shapes(store, clock, leaseMs, (one) => indexer.fillInBackground(one), onEvent, unfilled)
   const rewritten = new RewrittenRows(store)
   const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }

@@ -11,4 +11,21 @@ export interface Accepted {
   readonly covers: (difference: Difference) => boolean
 }
 
-export const accepted: ReadonlyArray<Accepted> = []
+export const accepted: ReadonlyArray<Accepted> = [
+  {
+    change: "a row's undeclared top-level fields stay at its key",
+    example: "rows/zod/0",
+    covers: ({ step, today }) =>
+      step.endsWith("put under another key") && today.startsWith('throws CollectionError(reason: "invalid-value"')
+  },
+  {
+    change: "a migration function without `down` needs no `keeps`",
+    example: "deploys/zod/4",
+    // The dry run takes the lock of schema changes, and replaces the conversion if no unique value changes.
+    covers: ({ at, previous, step, traits }) =>
+      traits.includes("migration beside a unique field") &&
+      (at === "stored" ||
+        previous.startsWith('throws CollectionError(reason: "other-shape"') ||
+        /^(indexed|upgrade and downgrade)$/.test(step))
+  }
+]

@@ -43,22 +43,29 @@ export class NotFilled extends KvError {
   }
 }
 
+/** What this class needs of `Indexer`. */
+interface UniqueWork {
+  fillUnique(definition: AnyCollection): Promise<void>
+  keepUnique(definition: AnyCollection): Promise<void>
+}
+
 export class UnfilledUnique {
   private readonly clock: Clock
   private readonly leaseMs: number
   private readonly timeoutMs: number | undefined
-  private readonly fill: (definition: AnyCollection) => Promise<void>
+  private readonly indexer: () => UniqueWork
   private readonly filling = new Map<AnyCollection, Promise<void>>()
   private readonly refusals = new WeakMap<AnyCollection, { readonly error: CollectionError; untilMs: number }>()
+  private readonly failedDryRuns = new WeakMap<AnyCollection, { readonly error: CollectionError; untilMs: number }>()
   private readonly aborted = new WeakMap<StoreTransaction, NotFilled>()
   private readonly waiters = new Set<AbortController>()
   private isClosed = false
 
-  constructor(clock: Clock, leaseMs: number, fill: (definition: AnyCollection) => Promise<void>, timeoutMs?: number) {
+  constructor(clock: Clock, leaseMs: number, indexer: () => UniqueWork, timeoutMs?: number) {
     this.clock = clock
     this.leaseMs = leaseMs
     this.timeoutMs = timeoutMs
-    this.fill = fill
+    this.indexer = indexer
   }
 
   /** Returns the shape for one call of the program. The backfill's own writes must use the original. */
@@ -128,14 +135,39 @@ export class UnfilledUnique {
     const { definition, leases } = error.awaited()
     const leftMs = startMs + (timeoutMs ?? defaultTimeoutMs + leases * this.leaseMs) - this.clock.nowMs()
     const fill = () =>
-      outsideTransaction(() => this.fill(definition)).catch((cause: unknown) => {
+      outsideTransaction(() => this.indexer().fillUnique(definition)).catch((cause: unknown) => {
         if (!(cause instanceof CollectionError)) throw cause
         this.onRefused(definition, cause)
       })
+    return this.waitFor(() => shared(this.filling, definition, fill), leftMs, error)
+  }
+
+  /**
+   * Resolves when a dry run has shown that the new migrations change no unique value; see keepUnique.ts. It continues
+   * after a timeout.
+   */
+  async awaitDryRun(definition: AnyCollection): Promise<void> {
+    const failed = this.failedDryRuns.get(definition)
+    if (failed !== undefined && this.clock.nowMs() < failed.untilMs) throw failed.error
+    const check = () =>
+      this.indexer()
+        .keepUnique(definition)
+        .catch((error: unknown) => {
+          if (error instanceof CollectionError)
+            this.failedDryRuns.set(definition, { error, untilMs: this.clock.nowMs() + refusalMs })
+          throw error
+        })
+    const message = `${definition.name}: writes wait until all rows are checked for unique values that the new migrations change. Try again, or await db.indexed(collection) at startup`
+    const timeoutMs = this.timeoutMs ?? defaultTimeoutMs + this.leaseMs
+    return this.waitFor(check, timeoutMs, new KvError({ reason: "deadline", message }))
+  }
+
+  /** Resolves when `work` has ended. Rejects with `error` after `leftMs`. */
+  private async waitFor(work: () => Promise<void>, leftMs: number, error: KvError): Promise<void> {
     if (leftMs > 0 && !this.isClosed) {
       const waiter = new AbortController()
       this.waiters.add(waiter)
-      const filled = shared(this.filling, definition, fill).then(() => true)
+      const filled = work().then(() => true)
       const isFilled = await hold(Promise.race([filled, this.clock.pause(leftMs, waiter.signal)])).finally(() => {
         this.waiters.delete(waiter)
         waiter.abort()

@@ -13,6 +13,7 @@ import { unchangedSince } from "../definitions/references.ts"
 import { explainIndexError } from "../rows/explainIndexError.ts"
 import { writeRow } from "../rows/writeRow.ts"
 import { checkFit, dueIn, isFreshIn, type Need, needsOf } from "../shapes/fitShape.ts"
+import { stepsOf } from "../shapes/recordedSteps.ts"
 import { migratedReferences, missingIn, withAdded } from "../shapes/shapeAdditions.ts"
 import { refuseLostReferences } from "../shapes/storedReferences.ts"
 import {
@@ -36,6 +37,7 @@ import { forEachRow, type Visit } from "./forEachRow.ts"
 import { IndexDryRun } from "./IndexDryRun.ts"
 import type { Indexer } from "./Indexer.ts"
 import { onRowRewritten } from "./RewrittenRows.ts"
+import { computedUniqueIn, refuseUncomputed } from "./refuseUncomputed.ts"
 import { deletingExpired } from "./reindex.ts"
 import { removeIndexes } from "./removeIndexes.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
@@ -140,7 +142,12 @@ class Conversion {
     const indexes = targetOf(definition.name, shape).indexes.filter(
       ({ field, isUnique: unique }) => !isDroppedIn(shape, { field, unique })
     )
-    const trial = new IndexDryRun(work, definition, formIn(work, definition, version))
+    const [formOf, computed] = [formIn(work, definition, version), computedUniqueIn(definition, indexes)]
+    const trial = new IndexDryRun(work, definition, async (packed, row) => {
+      const value = await formOf(packed, row)
+      await refuseUncomputed(definition, computed, packed, value)
+      return value
+    })
     await trial.checkAll(indexes)
     await trial.refuseDuplicates(indexes).catch((error: unknown) => {
       throw explainIndexError(error, definition)
@@ -170,10 +177,11 @@ class Conversion {
     return {
       ...shape,
       migrations: newest,
+      steps: writtenVersionOf(shape) < version ? stepsOf(definition, version) : shape.steps,
       downgradingTo: version < newest ? version : undefined,
       upgradingFrom: oldest,
       suspended: undefined,
-      references: version < newest ? shape.references : migratedReferences(shape, definition),
+      references: version < newest ? shape.references : migratedReferences(shape, definition, version),
       fresh,
       unique: shape.unique.filter((field) => !mayChange({ field, unique: true })),
       adding: [

@@ -1,4 +1,6 @@
 /** The steps of the `Indexer`, which loadIndexSteps.ts imports on demand. */
 export { backfill } from "./backfill.ts"
+export { keepUnique } from "./keepUnique.ts"
+export { absenceCheckOf } from "./refuseUncomputed.ts"
 export { closeGaps, reindex } from "./reindex.ts"
 export { removeDropped } from "./removeIndexes.ts"

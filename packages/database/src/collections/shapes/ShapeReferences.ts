@@ -8,7 +8,7 @@ import { explainMissingRight, isOutsideRights } from "../../errors/errors.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { shownReference } from "../definitions/references.ts"
 import { checkKeyTypes } from "./fitShape.ts"
-import { addReferences, hasReference, readyIndexesFor } from "./storedReferences.ts"
+import { addReferences, hasReference, readyIndexesFor, referenceIn } from "./storedReferences.ts"
 import type { StoredShape } from "./storedShape.ts"
 import type { IncomingReference, Target } from "./Target.ts"
 
@@ -37,7 +37,9 @@ export class ShapeReferences {
   async declare(definition: AnyCollection, shape: StoredShape): Promise<void> {
     const { name, references = [] } = definition
     const areStored = await Promise.all(
-      references.map(({ stored, to }) => hasReference(shape, stored) && this.listsChild(to, name))
+      references.map(
+        ({ stored, to }) => hasReference(shape, referenceIn(shape, definition, stored)) && this.listsChild(to, name)
+      )
     )
     const missing = references.filter((_, i) => !areStored[i])
     if (missing.length === 0) return

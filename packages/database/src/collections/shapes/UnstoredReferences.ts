@@ -9,6 +9,7 @@ import { rowsOf, tuplesWith } from "../../format/layout.ts"
 import { read, storable } from "../../store/read.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { isSameReference, shownReference } from "../definitions/references.ts"
+import { referenceIn } from "./storedReferences.ts"
 import type { StoredShape } from "./storedShape.ts"
 
 /** The most collections that are reported. A program can define any number. */
@@ -24,8 +25,11 @@ export class UnstoredReferences {
     this.onEvent = onEvent
   }
 
-  onRead({ name: collection, references = [] }: AnyCollection, shape: StoredShape): void {
-    const missing = references.filter(({ stored }) => !shape.references?.some((one) => isSameReference(one, stored)))
+  onRead(definition: AnyCollection, shape: StoredShape): void {
+    const { name: collection, references = [] } = definition
+    const missing = references.filter(
+      ({ stored }) => !shape.references?.some((one) => isSameReference(one, referenceIn(shape, definition, stored)))
+    )
     if (missing.length === 0 || this.reported.has(collection) || this.reported.size === reportedMax) return
     this.reported.add(collection)
     const what = missing.map(({ stored }) => shownReference(stored)).join(" and ")

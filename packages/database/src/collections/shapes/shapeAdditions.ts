@@ -3,9 +3,10 @@ import { oldestVersionOf } from "../../schemas/migrations/upgraded.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { checkAddedIndexes, literalFieldsIn } from "../definitions/indexOptions.ts"
 import { isQueueRows } from "../definitions/queueRows.ts"
-import { isSameReference } from "../definitions/references.ts"
+import { isSameReference, referenceAt } from "../definitions/references.ts"
 import { checkFit, type Demands, defaultsAt, dueIn, type Need, needAt } from "./fitShape.ts"
 import { defaultedWith, firstDefaulted } from "./indexDefaults.ts"
+import { stepsOf } from "./recordedSteps.ts"
 import {
   type AddedIndex,
   type IndexKind,
@@ -28,7 +29,9 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
       .map((need) =>
         need.hasDefault || reusesName(definition, need, version) ? undefined : needAt(definition, need, version)
       )
-  let migrations = oldestVersionOf(definition.migrations)
+  // Begin after the renames of references, because the definition declares no index for their old names.
+  const referenced = definition.references?.map(({ stored }) => stored.migrations) ?? []
+  let migrations = Math.max(oldestVersionOf(definition.migrations), ...referenced)
   while (uniqueAt(migrations).includes(undefined)) migrations += 1
   const defaulted = defaultsAt(migrations, demands).map((own) => firstDefaulted(own, migrations))
   const renamed = uniqueAt(migrations).filter((need) => need !== undefined)
@@ -42,6 +45,7 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
     adding: [],
     literal: literalsFor(definition, own),
     migrations,
+    steps: stepsOf(definition, migrations),
     fresh: due
       .filter((need) => need.migrations > 0 || need.hasDefault)
       .map(({ defaults: _, unique: __, ...fresh }) => fresh),
@@ -54,27 +58,30 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
 
 /**
  * Returns the changes that the shape needs before the definition can write, or undefined if it needs none. Nothing is
- * ever removed, because another version of the program may need it.
+ * ever removed, because another version of the program may need it. `isChecked` means that a dry run has shown that the
+ * migrations change no unique value.
  */
 export const additionsTo = (
   stored: StoredShape,
   definition: AnyCollection,
-  demands: Demands
+  demands: Demands,
+  isChecked = false
 ): ShapeChange | undefined => {
   checkFit(stored, definition)
   const oldest = oldestVersionOf(definition.migrations)
   const isBehind = writtenVersionOf(stored) < oldest
   const { downgradingTo: _, ...settled } = stored
   const shape = isBehind ? { ...settled, migrations: Math.max(stored.migrations, oldest) } : stored
-  if (isBehind) refuseChangedUnique(stored, definition, oldest)
+  if (isBehind && !isChecked) refuseChangedUnique(stored, definition, oldest)
   renamedIn(shape, definition, demands.needs)
   const missing = missingIn(shape, dueIn(shape, demands.needs))
   const defaulted = defaultedWith(shape, defaultsAt(writtenVersionOf(shape), demands))
   if (!isBehind && missing.length === 0 && defaulted === undefined) return undefined
   return {
-    references: migratedReferences(shape, definition),
+    references: migratedReferences(shape, definition, writtenVersionOf(shape)),
     fresh: withDueRewrites(shape, demands.needs),
     migrations: shape.migrations,
+    steps: isBehind ? stepsOf(definition, shape.migrations) : shape.steps,
     downgradingTo: shape.downgradingTo,
     defaulted: defaulted ?? shape.defaulted,
     ...withAdded(shape, definition, missing)
@@ -92,10 +99,16 @@ export const refuseUnconverted = (shape: StoredShape, definition: AnyCollection,
  * together with a new version. Otherwise the deletion of a parent would trust the old values in the index until
  * `declareReferences`, which a crash can prevent.
  */
-export const migratedReferences = (shape: StoredShape, definition: AnyCollection): StoredShape["references"] =>
+export const migratedReferences = (
+  shape: StoredShape,
+  definition: AnyCollection,
+  version: number
+): StoredShape["references"] =>
   shape.references?.map((one) => {
-    const own = definition.references?.find(({ stored }) => !one.isInKey && isSameReference(stored, one))
-    return { ...one, migrations: Math.max(one.migrations, own?.stored.migrations ?? 0) }
+    const own = definition.references
+      ?.map(({ stored }) => referenceAt(definition.migrations, stored, version))
+      .find((stored) => !one.isInKey && isSameReference(stored, one))
+    return { ...one, migrations: Math.max(one.migrations, own?.migrations ?? 0) }
   })
 
 /** Marks the stored indexes whose fields a migration may have changed. The end of the rewrite replaces the mark. */

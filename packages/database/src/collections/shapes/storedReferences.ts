@@ -8,6 +8,7 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import {
   isSameReference,
   type Reference,
+  referenceAt,
   type StoredReference,
   serves,
   shownReference,
@@ -24,6 +25,10 @@ import {
   writeShape,
   writtenVersionOf
 } from "./storedShape.ts"
+
+/** Returns a declared reference in the form that the shape needs: with the names that rows are written with. */
+export const referenceIn = (shape: StoredShape, { migrations }: AnyCollection, declared: StoredReference) =>
+  referenceAt(migrations, declared, writtenVersionOf(shape))
 
 export const hasReference = ({ references = [] }: StoredShape, wanted: StoredReference): boolean =>
   references.some(
@@ -52,7 +57,8 @@ export const refuseDefaults = ({ name, references = [] }: AnyCollection, { defau
 export const refuseLostReferences = (shape: StoredShape, definition: AnyCollection, version: number): void => {
   const { migrations, name, references = [] } = definition
   for (const one of shape.references ?? []) {
-    if (one.isInKey || references.some(({ stored }) => isSameReference(stored, one))) continue
+    const isDeclared = references.some(({ stored }) => isSameReference(referenceAt(migrations, stored, version), one))
+    if (one.isInKey || isDeclared) continue
     if (unchangedSince(migrations.slice(0, version), one.fields) <= writtenVersionOf(shape)) continue
     const advice = "Declare that reference if the fields keep their names, or else call db.dropReference first"
     throw errorIn(name, `a new migration may change the fields of ${shownReference(one)}. ${advice}`)
@@ -70,7 +76,7 @@ export const addReferences = async (
   const { name } = definition
   const shapeOf = async (one: AnyCollection): Promise<StoredShape> =>
     (await readShape(txn, one.name)) ?? firstShapeOf(one, await demandsOf(one))
-  for (const { stored, to } of references) {
+  for (const { stored: declared, to } of references) {
     const parent = await shapeOf(to)
     checkKeyTypes(parent, to)
     const { referencedBy = [] } = parent
@@ -79,6 +85,7 @@ export const addReferences = async (
     const child = await shapeOf(definition)
     // A newer program can have migrated the fields since the definition was declared.
     checkFit(child, definition)
+    const stored = referenceIn(child, definition, declared)
     if (hasReference(child, stored)) continue
     const others = child.references?.filter((one) => !isSameReference(one, stored)) ?? []
     writeShape(txn, name, { ...child, references: [...others, stored], changes: child.changes + 1 })

@@ -4,7 +4,8 @@ import { writeRow } from "../../collections/rows/writeRow.ts"
 import { forEachRow, type Visit } from "../../collections/schemaChanges/forEachRow.ts"
 import { onRowRewritten } from "../../collections/schemaChanges/RewrittenRows.ts"
 import { outlastLease, type ShapeWork } from "../../collections/schemaChanges/ShapeWork.ts"
-import { updateShape } from "../../collections/shapes/storedShape.ts"
+import { checkSteps, isRecorded, stepsOf } from "../../collections/shapes/recordedSteps.ts"
+import { type ShapeChange, type StoredShape, updateShape } from "../../collections/shapes/storedShape.ts"
 import { CollectionError } from "../../errors/errors.ts"
 import { type Row, rowsOf, tuplesWith } from "../../format/layout.ts"
 import { decodeValue } from "../../format/values.ts"
@@ -18,7 +19,11 @@ import { valueIn } from "../stored/storedForm.ts"
 const passesMax = 8
 
 export const upgradeQueue = (work: ShapeWork, queue: Queue<unknown, unknown>): Promise<void> =>
-  sendAs(work, queue, (version) => Math.max(version, queue.migrations.length))
+  sendAs(work, queue, (version, shape) => {
+    const { length } = queue.migrations
+    if (version > length || (version === length && isRecorded(shape, length))) return undefined
+    return { messageVersion: length, steps: stepsOf(messagesOf(queue), length) }
+  })
 
 /**
  * Makes senders use the version `target`, and rewrites the stored messages, dead letters and schedules to that version.
@@ -50,9 +55,10 @@ export const downgradeQueue = async (
     await writeRow(txn, shape.target, { packed, previous: row, next: { ...row, encoded: next } })
     onRowRewritten(txn, collection)
   }
+  await shapes.check(messages)
   // Do a dry run first, so that a message which the old form cannot hold is refused before anything has changed.
   await forEachRow(store, collection, signal, (_, __, row) => rewritten(row))
-  await sendAs(work, queue, (version) => Math.min(version, target))
+  await sendAs(work, queue, (version) => (version > target ? { messageVersion: target } : undefined))
   for (let passes = 1; ; passes++) {
     await forEachRow(store, collection, signal, rewrite)
     let left = 0
@@ -70,11 +76,12 @@ export const downgradeQueue = async (
 const sendAs = async (
   work: ShapeWork,
   queue: Queue<unknown, unknown>,
-  change: (version: number) => number
+  change: (version: number, shape: StoredShape) => ShapeChange | undefined
 ): Promise<void> => {
   await work.shapes.forWrite(messagesOf(queue))
-  await updateShape(work.store, queue.name, ({ messageVersion = 0 }) =>
-    change(messageVersion) === messageVersion ? undefined : { messageVersion: change(messageVersion) }
-  )
+  await updateShape(work.store, queue.name, (shape) => {
+    checkSteps(shape, messagesOf(queue))
+    return change(shape.messageVersion ?? 0, shape)
+  })
   await outlastLease(work)
 }

@@ -95,7 +95,7 @@ export const queue = <Schema extends StandardSchemaV1, const Steps extends Given
     groupOrder,
     messages: {
       ...messages,
-      ...{ [queueRows]: true },
+      ...{ [queueRows]: migrations },
       limits: { ...valueLimits, depthMax: noLimits.depthMax },
       ...(groupOrder === "none" && { isUnordered: true })
     }

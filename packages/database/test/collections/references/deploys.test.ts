@@ -28,7 +28,8 @@ test.each([
   ["unknown option onDelete", { references: [{ on: "team", to: teams, onDelete: "cascade" }] }],
   ["a field for each key part", { references: [{ on: ["team", "id"], to: teams }] }],
   ["key parts of the types [number]", { key: [String], keyFields: ["team"] }],
-  ["keeps of migration 1, or that migration as a plain function", { migrations: [{ up: same, down: same }] }]
+  ["keeps of migration 1, or a plain function", { migrations: [{ up: same, down: same }] }],
+  ["keeps of migration 1", { migrations: [{ rename: { team: "club", club: "team" } }] }]
 ])("a wrong definition is refused: %s", (message, options) => {
   expect(() => usersWith(options)).toThrow(message)
 })
@@ -153,6 +154,69 @@ test("an upgrade does not rename the field of a stored reference that its defini
   const final = define("users", { index: ["club"], references: [{ on: "club", to: teams }], migrations: [up] })
   expect((await db.checkReferences(final)).missing).toBe(0)
   expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
+const clubsWith = (options = {}) =>
+  define("users", {
+    index: ["club"],
+    references: [{ on: "club", to: teams }],
+    migrations: [{ rename: { team: "club" } }],
+    ...options
+  })
+
+test.each([
+  ["in a new collection", async () => {}],
+  [
+    "after its upgrade",
+    () =>
+      db
+        .in(plainUsers)
+        .put(1, { team: 1 })
+        .then(() => db.upgrade(clubsWith({ references: [] })))
+  ],
+  ["before its upgrade", () => db.in(plainUsers).put(1, { team: 1 })]
+])("a reference is declared on a renamed field %s", async (_, prepare) => {
+  await prepare()
+  const clubs = clubsWith()
+  expect((await db.checkReferences(clubs)).missing).toBe(0)
+  await db.in(clubs).put(2, { club: 2 })
+  expect(await outcome(db.in(clubs).put(3, { club: 9 }))).toBe("missing-parent")
+  expect([await outcome(db.in(teams).delete(2)), await outcome(db.in(teams).delete(3))]).toEqual(["has-children", "ok"])
+})
+
+test("a reference follows the rename of its field, and is enforced at each step of the upgrade", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const clubs = clubsWith()
+  const [orphans, deletes] = [new Set(), new Set()]
+  let id = 10
+  const transaction = async (...args) => {
+    // This process relies on the shapes from before the step.
+    const lagging = world.process()
+    await lagging.in(teams).put(++id, {})
+    await outcome(lagging.in(teams).delete(1))
+    const result = await world.store.transaction(...args)
+    const table = world.process().in(clubs)
+    await table.put(id, { club: id })
+    orphans.add(await outcome(table.put(2, { club: 9 })))
+    for (const parent of [1, id]) deletes.add(await outcome(lagging.in(teams).delete(parent)))
+    return result
+  }
+  await world.process({}, { transaction }).upgrade(clubs)
+  expect([orphans, deletes]).toEqual([new Set(["missing-parent"]), new Set(["has-children", "refused"])])
+  expect((await shapeOf("users")).references).toMatchObject([{ fields: ["club"], migrations: 1 }])
+  expect(await db.dropIndex(clubs, "team")).toBe(true)
+  expect([await outcome(db.in(teams).delete(1)), await outcome(db.in(teams).delete(3))]).toEqual(["has-children", "ok"])
+})
+
+test("an upgrade that fails in its second dry run leaves the reference under its old name", async () => {
+  await db.in(users).put(1, { team: 1 })
+  const transaction = async (...args) => {
+    if ((await shapeOf("users")).upgradingFrom === 0) await outcome(db.in(users).put(2, { team: 2, club: 2 }))
+    return world.store.transaction(...args)
+  }
+  expect(await outcome(world.process({}, { transaction }).upgrade(clubsWith()))).toBe("invalid-value")
+  expect((await shapeOf("users")).references).toMatchObject([{ fields: ["team"] }])
+  expect(await db.in(teams).delete(3)).toBe(true)
 })
 
 test("a definition that omits a stored reference cannot add a plain migration", async () => {

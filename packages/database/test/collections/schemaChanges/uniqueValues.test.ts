@@ -126,7 +126,7 @@ describe("during an upgrade", () => {
   })
 
   test("a paused earlier upgrade does not end the checks", async () => {
-    const third = rows({ unique: ["c"], migrations: [{ rename: { a: "b" } }, { rename: { b: "c" } }] })
+    const third = rows({ unique: ["c"], migrations: [...renamed.migrations, { rename: { b: "c" } }] })
     await db.in(first).put(1, { a: "x" })
     const [paused, resumed] = [Promise.withResolvers(), Promise.withResolvers()]
     // Stand still just before the transaction that would remove the mark, which is the one that writes the shape last.
@@ -208,8 +208,9 @@ describe("a migration that keeps all unique values needs no conversion", () => {
   test("unless it declares the old name again", async () => {
     await db.in(first).put(1, { a: "x" })
     await db.upgrade(renamed)
-    const again = rows({ unique: ["a", "b"], migrations: [...renamed.migrations, keeping] })
-    await expect(db.in(again).delete(1)).rejects.toThrow("a is unique, but migration 2 may change it")
+    const copying = { ...keeping, up: (row) => ({ ...row, a: row.b }) }
+    const again = rows({ unique: ["a", "b"], migrations: [...renamed.migrations, copying] })
+    await expect(db.in(again).delete(1)).rejects.toThrow("a is unique, but the migrations change its value in rows[1]")
   })
 
   test("if a rename is upgraded before a migration without down", async () => {
@@ -501,7 +502,7 @@ describe("a migration that may change a unique value", () => {
     const before = await shape()
     const table = db.in(newer)
     for (const call of [() => table.insert(2, { [field]: "y" }), () => table.delete(1)])
-      await expect(call()).rejects.toThrow("is unique, but migration 1 may change it")
+      await expect(call()).rejects.toThrow(/is unique, but (migration 1 may change it|the migrations change its value)/)
     expect(await reasonOf(db.checkReferences(newer))).toBe("other-shape")
     await world.clock.pause(5_000)
     expect(await shape()).toEqual(before)

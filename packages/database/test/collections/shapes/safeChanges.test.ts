@@ -1,4 +1,4 @@
-/** The added fields that docs/guide/deploys.md calls safe, for each library and each use of a field. */
+/** The added fields that docs/reference/deploys.md calls safe, for each library and each use of a field. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect, Schema as S } from "effect"
 import * as v from "valibot"

@@ -1,7 +1,7 @@
 /** Reads all keys of a database as bytes, below the code that a comparison tests. */
 
 import { unpackAny } from "../../../../../packages/database/src/format/key.ts"
-import { decodeRow, decodeValue } from "../../../../../packages/database/src/index.ts"
+import { decodeRow, decodeValue, encodeValue } from "../../../../../packages/database/src/index.ts"
 import { show } from "./show.ts"
 import { isRealTime } from "./way.ts"
 
@@ -21,11 +21,20 @@ const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin
 const printable = (bytes: Uint8Array): string =>
   latin1(bytes).replace(/[^ -$&-~]/g, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`)
 
+/**
+ * Leaves out the record of migration steps, which the previous release lacks. As an accepted difference, it would end
+ * the comparison of each program at its first migration.
+ */
+const withoutSteps = (bytes: Uint8Array): Uint8Array => {
+  const { steps, ...rest } = decodeValue(bytes)
+  return steps === undefined ? bytes : encodeValue(rest)
+}
+
 const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
   if (noTuple.test(printable(key))) return `${printable(key)} = ${value === undefined ? "deleted" : printable(value)}`
   const parts = unpackAny(key, [])
   if (value === undefined) return `${show(parts)} = deleted`
-  if (shape.test(show(parts))) return `${show(parts)} = ${printable(value)}`
+  if (shape.test(show(parts))) return `${show(parts)} = ${printable(withoutSteps(value))}`
   if (!isRealTime && !withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   const { encoded, ...header } = decodeRow(value)
   return `${show(parts)} = ${show([header, decodeValue(encoded)])}`
