@@ -47,7 +47,7 @@ export const plantedBugs: ReadonlyArray<Omit<Mutant, "what" | "workload"> & { re
     name: "a put strips hidden fields",
     rows: 12,
     in: "mayLackFields",
-    from: "!isOpen(outline) &&",
+    from: "!isOpen(node) &&",
     to: "false &&"
   },
   {
