@@ -5,7 +5,7 @@
 
 import { anything, exactFormOf, pathOf, type Schema, type SchemaNode, shown, treeOf } from "@reefkv/database"
 import { isConverted } from "./convertedParts.ts"
-import { fieldOfColumn, keyColumnsOf, own, unguarded } from "./csvText.ts"
+import { fieldOfColumn, isExportHeader, keyColumnsOf, notesInHeader, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
 import { allows, fieldOf, outlineIn, typeIn } from "./fieldTypes.ts"
 import type { CellType, ImportOptions } from "./options.ts"
@@ -40,6 +40,8 @@ export interface Columns {
   /** Undefined if the key is in the fields that the definition or the column `$export` names. */
   readonly key: ReadonlyArray<{ readonly at: number; readonly type: CellType }> | undefined
   readonly values: ReadonlyArray<ValueColumn>
+  /** The JSON in the header of the column `$export`, if there is any. */
+  readonly notes: string | undefined
 }
 
 /** With `keepsCase`, a name that differs from a field of the schema only in case is a field of its own. */
@@ -53,8 +55,12 @@ export const columnsOf = async (
   if (to.keyTypes === undefined) throw missingCollection(to.name)
   const outline = outlineIn(definition)
   const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
-  const hasTypes = header.some((cell) => cell.trim() === own.export)
-  const written = header.map((cell) => textOf(cell).trim())
+  const texts = header.map((cell) => textOf(cell).trim())
+  // In an export of release 0.14, the column has its plain name, and any other name is that of a field.
+  const notesAt = texts.includes(own.export) ? -1 : texts.findIndex(isExportHeader)
+  const notes = notesAt < 0 ? undefined : notesInHeader(texts[notesAt] ?? "")
+  const written = texts.map((name, at) => (at === notesAt ? own.export : name))
+  const hasTypes = written.includes(own.export)
   const spelled = (name: string): string => {
     const field = keepsCase ? name : inSchemasCase(name, outline)
     // An export can have a computed or unknown field that differs from other fields only in case.
@@ -117,6 +123,7 @@ export const columnsOf = async (
   if (missing === undefined) {
     return {
       names,
+      notes,
       textOf,
       values,
       key: keyTypes.map((type, i) => ({ at: names.indexOf(keyNames[i] as string), type }))
@@ -124,7 +131,7 @@ export const columnsOf = async (
   }
   if (keyFields !== undefined) throw new BadInput(`--key-fields names ${shown(missing)}, and there is no such column`)
   if (definition?.keyFields === undefined && !hasTypes) throw missingKey()
-  return { names, textOf, values, key: undefined }
+  return { names, notes, textOf, values, key: undefined }
 }
 
 export const fieldsIn = (outline: SchemaNode): ReadonlyArray<string> => [

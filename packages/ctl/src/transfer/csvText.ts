@@ -12,6 +12,11 @@ export const own = {
   export: "$export"
 } as const
 
+/** The header of the column `$export` continues with the notes about all rows, as JSON. */
+export const exportHeader = (notes: string): string => `${own.export} ${notes}`
+export const isExportHeader = (name: string): boolean => name.startsWith(exportHeader("{"))
+export const notesInHeader = (name: string): string => name.slice(exportHeader("").length)
+
 /** What MySQL, Postgres and many other programs write for a missing value. */
 export const usualNullMarker = /^(\\N|NULL)$/
 

@@ -10,7 +10,7 @@ import { BadInput, type Destination, type Entry, type FileRow, missingKey, place
 import { typedJson } from "./fieldTypes.ts"
 import { type CellType, cellTypes, type ImportOptions, noNullMarker } from "./options.ts"
 import { withEditState } from "./rowDigest.ts"
-import { bigintOf, booleanOf, bytesOf, numberOf } from "./scalars.ts"
+import { bigintOf, booleanOf, bytesOf, numberOf, type SeenMarks } from "./scalars.ts"
 import { fromTagged, parseJson } from "./taggedJson.ts"
 
 export const readCsv = async function* (
@@ -50,7 +50,9 @@ export const rowReaderOf = async (
     ? await columnsOf(header, to, options, { keepsCase: true })
     : columns
   const respelled = asWritten.names.filter((name, at) => name !== columns.names[at])
-  // Most rows of an export have the same notes as the row before them.
+  const ofHeader = columns.notes === undefined ? undefined : notesOfHeader(columns.notes)
+  const marks: SeenMarks = {}
+  // In an export of release 0.14, each row has all notes, and mostly the same as the row before it.
   let last: { readonly text: string; readonly notes: Notes } | undefined
   const notesOf = (text: string): Notes => {
     if (last?.text !== text) last = { text, notes: parseNotes(text) }
@@ -58,11 +60,13 @@ export const rowReaderOf = async (
   }
   return (record) => {
     checkLength(record, columns, options)
-    const notes = ownCellOf(record, columns, own.export, notesOf) ?? {}
+    const ofRow = ownCellOf(record, columns, own.export, notesOf) ?? {}
+    const isExported = ownCellOf(record, columns, own.version, () => true) === true
+    const notes = isExported && ofRow.types === undefined ? { ...ofHeader, ...ofRow } : ofRow
     const empties = ownCellOf(record, columns, own.empty, (text) => fromTagged(parseJson(text)))
     // A name keeps its case if the row was exported with a field of exactly that name.
     const keepsCase = respelled.some((name) => hasField(notes.types, name) || hasField(empties, name))
-    return rowOf(record, keepsCase ? asWritten : columns, { notes, empties }, to, options)
+    return rowOf(record, keepsCase ? asWritten : columns, { notes, empties, marks }, to, options)
   }
 }
 
@@ -99,6 +103,17 @@ const parseNotes = (text: string): Notes => {
   const notes = parseJson(text)
   if (isFields(notes)) return notes
   throw new BadInput("this is not in the format that `export` writes")
+}
+
+const notesOfHeader = (text: string): Notes => {
+  try {
+    return { keyFields: [], ...parseNotes(text) }
+  } catch (error) {
+    if (!(error instanceof BadInput)) throw error
+    throw new BadInput(
+      `the header of the column ${own.export} was changed or cut off: ${error.message}. Copy it from the exported file`
+    )
+  }
 }
 
 const cellOf = <A>({ cells }: CsvRecord, { names, textOf }: Columns, at: number, read: (text: string) => A): A => {
@@ -138,17 +153,17 @@ const keyIn = (value: unknown, keyFields: unknown): ReadonlyArray<KeyPart> => {
 const rowOf = (
   record: CsvRecord,
   columns: Columns,
-  { empties, notes }: { readonly notes: Notes; readonly empties: unknown },
+  { empties, marks, notes }: { readonly notes: Notes; readonly empties: unknown; readonly marks: SeenMarks },
   to: Destination,
   options: ImportOptions
 ): FileRow => {
   const { names } = columns
-  const { buffers, digests, keyFields, lastId, types } = notes
+  const { buffers, digests, keyFields, lastId, sparse, types } = notes
   if (lastId !== undefined && record.cells.every((cell, at) => names[at] === own.export || cell.trim() === "")) {
     return { ...placeholder, lastId }
   }
   const { decimal, timeZone } = options
-  const style = { decimal, mayGroupByPoints: record.delimiter !== "," }
+  const style = { decimal, mayGroupByPoints: record.delimiter !== ",", marks }
   const converted = (given: string, type: CellType, outline: SchemaNode): unknown => {
     const text = type === "string" ? given : given.trim()
     switch (type) {
@@ -172,6 +187,9 @@ const rowOf = (
   const version = ownCellOf(record, columns, own.version, (text) => numberOf(text, style))
   // Release 0.13 records only some types, and no key fields.
   const listsAllCells = version !== undefined && keyFields !== undefined
+  /** True if an empty cell is not one that the user has emptied. `sparse` lists the columns that some rows lack. */
+  const wasAbsent = (column: string): boolean =>
+    listsAllCells && (!hasField(types, column) || (Array.isArray(sparse) && sparse.includes(column)))
   const exportedType = (at: number): CellType | undefined =>
     version !== undefined && isFields(types) ? cellTypes.find((one) => one === types[names[at] ?? ""]) : undefined
   const isEmptyText = (at: number): boolean =>
@@ -193,7 +211,7 @@ const rowOf = (
       if (type === "string" && !isUnknown && (isEmptyText(at) || isUnmarkedText(column))) return [""]
       if (type === "string" ? text === "" : text.trim() === "") {
         if (field !== undefined && hasField(empties, field)) return [empties[field]]
-        if (listsAllCells && field !== undefined && !hasField(types, columnOfField(field))) return []
+        if (field !== undefined && wasAbsent(columnOfField(field))) return []
         if (version !== undefined && wasExportedAs(digests, field ?? "", undefined)) return []
         // An export lists its empty strings in `$empty`. So in an exported row, an empty cell in a column without a
         // schema means that the field is absent.

@@ -30,6 +30,14 @@ export interface NumberStyle {
    * write a thousand as 1.000.
    */
   readonly mayGroupByPoints: boolean
+  /** What the file's numbers have shown so far. */
+  readonly marks?: SeenMarks
+}
+
+/** A number with a decimal comma, and a number such as 1.234 whose point was taken as the decimal mark. */
+export interface SeenMarks {
+  comma?: string
+  point?: string
 }
 
 const plainNumber = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i
@@ -38,24 +46,35 @@ const groupedBy = {
   comma: /^[+-]?[1-9]\d{0,2}([. \u00a0\u202f'’]\d{3})+(,\d*)?$/
 }
 
-/** Returns the number's text without thousands separators and with a point as its decimal mark. */
-const plainDigits = (given: string, { decimal, mayGroupByPoints }: NumberStyle): string => {
-  const text = given.replace(/^\u2212/, "-")
-  if (decimal === undefined) {
-    const isInDoubt =
-      /^[+-]?[\d.,]*,[\d.,]*(e[+-]?\d+)?$/i.test(text) ||
-      (/[\s'’]/.test(text) && (groupedBy.comma.test(text) || groupedBy.point.test(text))) ||
-      (mayGroupByPoints && /^[+-]?[1-9]\d{0,2}(\.\d{3})+$/.test(text))
-    if (!isInDoubt) return text
-    throw new BadInput(
-      `the decimal mark of ${shown(given)} is ambiguous. Add --decimal comma for 1.234,5 or --decimal point for 1,234.5`
-    )
-  }
+/** Reads the text with the given decimal mark. Returns undefined if the other mark is where it cannot group digits. */
+const digitsWith = (text: string, decimal: "point" | "comma"): string | undefined => {
   if (groupedBy[decimal].test(text)) {
     return decimal === "point" ? text.replace(/[,\s'’]/g, "") : text.replace(/[.\s'’]/g, "").replace(",", ".")
   }
-  if (!text.includes(decimal === "point" ? "," : ".")) return text.replace(",", ".")
-  throw new BadInput(`${shown(given)} is not a number with a decimal ${decimal}`)
+  return text.includes(decimal === "point" ? "," : ".") ? undefined : text.replace(",", ".")
+}
+
+const decimalAdvice = "Add --decimal comma for 1.234,5 or --decimal point for 1,234.5"
+
+/** Returns the number's text without thousands separators and with a point as its decimal mark. */
+const plainDigits = (given: string, { decimal, marks = {}, mayGroupByPoints }: NumberStyle): string => {
+  const text = given.replace(/^\u2212/, "-")
+  if (decimal !== undefined) {
+    const digits = digitsWith(text, decimal)
+    if (digits !== undefined) return digits
+    throw new BadInput(`${shown(given)} is not a number with a decimal ${decimal}`)
+  }
+  const [withPoint, withComma] = [digitsWith(text, "point"), digitsWith(text, "comma")].map((digits) =>
+    digits !== undefined && plainNumber.test(digits) ? digits : undefined
+  )
+  if (withComma === undefined || withComma === withPoint) return withPoint ?? text
+  if (withPoint === undefined) marks.comma ??= given
+  else if (!mayGroupByPoints && withPoint === text) marks.point ??= given
+  else throw new BadInput(`the decimal mark of ${shown(given)} is ambiguous. ${decimalAdvice}`)
+  if (marks.comma === undefined || marks.point === undefined) return withPoint ?? withComma
+  throw new BadInput(
+    `the decimal mark of ${shown(marks.point)} is ambiguous, because the file also has ${shown(marks.comma)}. ${decimalAdvice}`
+  )
 }
 
 /**

@@ -28,7 +28,7 @@ test("an import names the bad line and continues there, and an export replaces a
   expect(await run(people("export", "out.csv", "--definition", definition))).toBe("0 2 rows written to out.csv")
   expect(await run(people("export", "out.csv", "--definition", "none.ts"))).toMatch(/^1 .*no such file/)
   expect(readFileSync(join(root, "out.csv"), "utf8")).toMatch(
-    /^\ufeffid,name,\$version,\$export\n1,Ada,0,.+\n2,'=Bob,0,.+\n$/
+    /^\ufeffid,name,\$version,"\$export .+"\n1,Ada,0,\n2,'=Bob,0,\n$/
   )
   expect(readdirSync(root).sort()).toEqual(["app.db", "in.csv", "out.csv"])
 })

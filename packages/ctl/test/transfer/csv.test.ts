@@ -37,11 +37,11 @@ test.each([
 })
 
 test.each([
-  ["id;name;balance\n1;a;1,5", /line 2: column "balance": the decimal mark/],
+  ["id;name;balance\n1;a;1,500", /line 2: column "balance": the decimal mark/],
   ["id;name;balance\n1;a;1.234", /--decimal comma/],
-  ["id;name;balance\n1;a;1\u00a0234,5", /--decimal comma/],
-  ["id;name;balance\n1;a;1 234", /--decimal comma/],
-  ["id;name;balance\n1;a;1'234.5", /--decimal point/],
+  ['id,name,balance\n1,a,"1,234"', /--decimal point/],
+  ["id;name;balance\n1;a;1,23,4", /not a number/],
+  ["id;name;balance\n1;a;1,234.5,6", /not a number/],
   ["id,name,note\n1,a,\\N", /column "note": \\N may stand for a missing value. Add --null '\\N' .* --null none/],
   ["id,name,zip\n1,a,NULL", /column "zip": NULL may stand for/],
   ["id,name,balance\n1,a,NULL", /--null 'NULL'/],
@@ -200,6 +200,35 @@ test("an exported first cell that begins with a zero byte is not taken for UTF-1
   )
   expect(await files.imported("people", file, csv)).toBe(1)
   expect(await files.db.in(people).get(1)).toEqual({ id: 1, name: "\0a" })
+})
+
+test.each([
+  ["1,234.5", 1234.5],
+  ["1.234,5", 1234.5],
+  ["1\u00a0234,5", 1234.5],
+  ["-1'234.5", -1234.5],
+  ["1,234,567", 1234567],
+  ["1.234.567", 1234567],
+  ["1 234", 1234],
+  ["1,5", 1.5],
+  ["0,123", 0.123],
+  ["1234.567", 1234.567]
+])("%s has one meaning, and needs no --decimal", async (cell, balance) => {
+  await using files = await openFiles()
+  for (const file of [`id;name;balance\n1;a;${cell}`, `id,name,balance\n1,a,"${cell}"`]) {
+    expect(await files.imported("people", file, { ...csv, overwrite: true })).toBe(1)
+    expect((await files.db.in(people).get(1)).balance).toBe(balance)
+  }
+})
+
+test.each([
+  ["1.234", "1.234,5"],
+  ["2,5", "1.234"]
+])("a file with %s and %s is refused, although commas delimit it", async (first, second) => {
+  await using files = await openFiles()
+  expect(await files.imported("people", `id,name,balance\n1,a,"${first}"\n2,b,"${second}"`, csv)).toContain(
+    'line 3: column "balance": the decimal mark of "1.234" is ambiguous, because the file also has'
+  )
 })
 
 test.each([

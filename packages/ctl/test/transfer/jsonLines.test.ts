@@ -54,7 +54,10 @@ test("an export leaves out a row that has expired and is not deleted yet", async
     onProgress() {}
   } as const
   const texts = await Array.fromAsync(exportRows({ store: world.store, isEmbedded: true }, options))
-  expect(texts).toEqual(["$key,mail,$version,$export", expect.stringMatching(/^2,alive,0,.*$/)])
+  expect(texts).toEqual([
+    expect.stringMatching(/^\$key,mail,\$version,"\$export /),
+    expect.stringMatching(/^2,alive,0,.*$/)
+  ])
 })
 
 test("an error keeps its class, cause and properties", async () => {

@@ -17,7 +17,10 @@ const text = fc.oneof(
 const number = fc.oneof(fc.constantFrom(1.234, 1e21, 2 ** 64), fc.double({ noNaN: true, noDefaultInfinity: true }))
 const date = fc.date({ min: new Date(-4e15), max: new Date(4e15), noInvalidDate: true })
 const bytes = fc.uint8Array({ maxLength: 3 })
-const name = fc.oneof(fc.constantFrom("a", "A", "$key", "$version", "$export", "$date", "constructor", "NULL"), text)
+const name = fc.oneof(
+  fc.constantFrom("a", "A", "$key", "$version", "$export", "$export {}", "$date", "constructor", "NULL"),
+  text
+)
 const leaves = [text, number, date, bytes, bytes.map((one) => Buffer.from(one)), fc.boolean(), fc.bigInt()]
 // The keys are texts, because `expect` cannot compare maps that have equal objects as keys.
 const map = fc.array(fc.tuple(text, fc.oneof(...leaves)), { maxLength: 2 }).map((pairs) => new Map(pairs))
