@@ -272,6 +272,8 @@ export interface BackupAnswer {
   readonly isDurable?: boolean
   /** Why a flush has failed. */
   readonly unsentBecause?: string | undefined
+  /** True if the archive has every write, even if the flush has failed. Release 0.14 does not send it. */
+  readonly hasSentAll?: boolean
   /** Why a catch-up has failed. */
   readonly behindBecause?: string | undefined
 }

@@ -15,11 +15,13 @@ test.each([
   ["a row", (store) => store.write({ b: "1" }), true],
   ["a raw key", (store) => store.raw.put("r", "1"), true],
   ["a swap", (store) => store.raw.compareAndSwap("r", undefined, "1"), true],
-  ["a range deletion", (store) => store.raw.deleteRange({ prefix: "r" }), true]
+  ["a range deletion", (store) => store.raw.deleteRange({ prefix: "r" }), true],
+  ["a deletion of an empty range", (store) => store.raw.deleteRange({ prefix: "s" }), false]
 ])("the archive is away at the close, and %s was written since the last flush", (_, write, isReported) =>
   inWorld(function* ({ archive, store }) {
     const backup = yield* start(store, archive)
     yield* store.write({ a: "1" })
+    yield* store.raw.put("r0", "1")
     expect(yield* backup.flush).toBeUndefined()
     archive.faults.isAway = true
     yield* write(store)

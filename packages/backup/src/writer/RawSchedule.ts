@@ -45,6 +45,8 @@ export class RawSchedule {
   private isDraining = false
   private isRunning = false
   private needsAll = true
+  /** True from the start of a pass that may find changes until its success. A flush's pass normally finds none. */
+  private expectsChanges = false
   private hasSilent = false
   private failures = 0
   private beganMs = Number.NEGATIVE_INFINITY
@@ -67,6 +69,21 @@ export class RawSchedule {
   /** True if the archive has all raw writes that were acknowledged before `ts`. */
   hasSent(ts: bigint): boolean {
     return this.data === undefined || this.sentTs >= ts
+  }
+
+  /**
+   * True if the archive has every raw write so far, even without a pass over all regions. Ask when the feed has reached
+   * a timestamp, because by then it has reported the regions of all earlier raw writes.
+   */
+  get isCurrent(): boolean {
+    if (this.data === undefined) return true
+    const isOwed = this.needsAll || this.expectsChanges || this.blocks.length > 0
+    return !isOwed && this.feed.rawWrites.regions.size === 0 && this.changes?.regions.some(this.isSilent) === false
+  }
+
+  /** False if only a flush can show that the archive has every raw write. */
+  get canBeCurrent(): boolean {
+    return !this.hasSilent
   }
 
   /** Call it with the current base at the start, and with each new base. */
@@ -164,6 +181,7 @@ export class RawSchedule {
       const polls = isAll || beganMs >= this.pollAtMs
       const written = new Set(this.feed.rawWrites.regions)
       this.feed.rawWrites.regions.clear()
+      this.expectsChanges ||= this.needsAll || written.size > 0
       this.needsAll = false
       if (polls || written.size > 0) this.beganMs = beganMs
       let [bytes, waitedMs] = [0, 0]
@@ -176,6 +194,7 @@ export class RawSchedule {
       const add: RawOutput["add"] = (block) =>
         Effect.suspend(() => {
           state.rawBehindSinceMs ??= beganAtMs
+          state.options.onDoubt?.()
           this.blocks.push(block)
           bytes += block.items.length
           return bytes < objectBytesMax / 2 ? Effect.void : drain
@@ -194,6 +213,7 @@ export class RawSchedule {
       if (hasNewBase() && this.manifest !== undefined) changes.onBase(this.manifest)
       if (result._tag === "Failure") return yield* Effect.andThen(drain, this.onFailure(result.failure, beganAtMs))
       this.failures = 0
+      this.expectsChanges = false
       this.hasSilent = changes.regions.some(this.isSilent)
       state.rawBehindSinceMs = this.feed.rawWrites.regions.size > 0 && changes.hasKeys ? beganAtMs : undefined
       state.onSuccess("raw")

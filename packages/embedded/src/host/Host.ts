@@ -48,6 +48,7 @@ import { trackHandoverRecord } from "./handoverRecord.ts"
 import { withLongerLocks } from "./Outages.ts"
 import { embeddedStoreConfig } from "./regionSizes.ts"
 import { SmallRegions } from "./SmallRegions.ts"
+import { voidCompleteRecord } from "./voidCompleteRecord.ts"
 import type { WriteGate } from "./WriteGate.ts"
 
 export interface HostOptions {
@@ -93,6 +94,13 @@ export interface PeekedTime {
  */
 export interface BackupSlot {
   answer: ((request: BackupRequest) => Effect.Effect<BackupAnswer | "no-writer">) | undefined
+  hasHadWriter: boolean
+  /** Called when the store has stopped, and `limitMs` is final. */
+  onStopped: (() => void) | undefined
+  /** See `Tso.startLimitMs`. */
+  readonly startLimitMs: number
+  /** See `Tso.limitMs`. */
+  readonly limitMs: () => number
 }
 
 export interface HostedPart extends StorePart {
@@ -177,7 +185,9 @@ const start = Effect.fnUntraced(function* (
     Effect.provideService(IsVolatile, options.directory === undefined),
     Effect.provideService(MachineTime, yield* machineTime(options.onClockWarning))
   )
-  yield* Effect.addFinalizer(() => scheduler.time.close)
+  const { limitMs, startLimitMs } = scheduler.time
+  const backupSlot: BackupSlot = { answer: undefined, hasHadWriter: false, onStopped: undefined, limitMs, startLimitMs }
+  yield* Effect.addFinalizer(() => Effect.map(scheduler.time.close, () => backupSlot.onStopped?.()))
   schedulers.push(scheduler)
   // The last part has the fence of a restore, also for the raw keys of the first part.
   const backupRecord = (name: string) =>
@@ -258,6 +268,7 @@ const start = Effect.fnUntraced(function* (
   // Wait until timestamps are available. Otherwise the first calls after a crash would spend their timeouts waiting for
   // that.
   yield* scheduler.time.ready
+  if (options.directory !== undefined) yield* voidCompleteRecord(options.directory, scheduler.client.timestamp)
   // Ignore a failed clock check: it is retried at the next interval, and calls that need a timestamp report the
   // failure.
   const checkClock = Effect.ignore(scheduler.time.checkClock)
@@ -278,7 +289,6 @@ const start = Effect.fnUntraced(function* (
     Effect.tap(scheduler.updateBackupState(request), () => Effect.sync(() => onRecords?.(request)))
   const pd = makeInProcessPd(storeId, router, { ...scheduler, updateBackupState }, damage)
   const served = sharing ? withLongerLocks(storage, () => sharing.outageMs()) : storage
-  const backupSlot: BackupSlot = { answer: undefined }
   const pendingCleanup = () =>
     Effect.try({
       try: () => {
