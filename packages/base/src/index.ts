@@ -11,21 +11,29 @@ export { fileIdentity } from "./disk/fileIdentity.ts"
 export { isPresent } from "./disk/isPresent.ts"
 export { messageOf } from "./disk/messageOf.ts"
 export {
+  makeDataDirectory,
   makeDirectory,
+  missingFolders,
   renameFile,
   renameFiles,
+  replaceWholeFile,
   syncOutput,
   syncStandardOutput,
   writeWholeFile,
   writeWholeFiles
 } from "./disk/names.ts"
 export {
+  actAsTool,
   adoptFiles,
   createEmptyFile,
   ensureFile,
   ensureFolder,
   inheritOwner,
   inheritRights,
+  isRoot,
+  keepRights,
+  keepRightsAsRoot,
+  modeFrom,
   openNoFollow,
   refuseForeignLinks,
   withoutOthers

@@ -1,8 +1,9 @@
 /** All commands of the tool. */
 
+import { actAsTool } from "@reefkv/base"
 import { Shell } from "@reefkv/node"
 import { version } from "@reefkv/wire"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
 import { Command, Completions } from "effect/cli"
 import { backup } from "./commands/backup.ts"
 import { certs } from "./commands/certs.ts"
@@ -133,9 +134,12 @@ const lines = root.pipe(Command.withSubcommands(groupsOf(true)), (command) =>
 )
 const prompt = makePrompt(Completions.fromCommand(lines), Command.runWith(lines, { version }))
 
+const asTool = Layer.effectDiscard(Effect.acquireRelease(Effect.sync(actAsTool), (end) => Effect.sync(end)))
+
 export const ctl = root.pipe(
   Command.withSubcommands([prompt, ...groupsOf(false)]),
   (command) => Command.provide(command, (input) => connections(input)),
+  (command) => Command.provide(command, asTool),
   (command) => Command.provideEffectDiscard(command, (input) => checkRootFlags(input)),
   Command.provideEffectDiscard(Shell.use(({ mustFinish }) => mustFinish))
 )

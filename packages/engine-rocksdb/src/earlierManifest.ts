@@ -4,20 +4,14 @@
  * MANIFEST. The earlier MANIFEST is then still present and valid, because RocksDB deletes it, and the files that only
  * it lists, after that sync.
  */
-import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs"
+import { existsSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { syncDirectory, writeWholeFile } from "@reefkv/base"
+import { replaceWholeFile } from "@reefkv/base"
 
 const numbersOf = (names: ReadonlyArray<string>, pattern: RegExp): ReadonlyArray<number> =>
   names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number)
 
-/** Writes under another name first, because `writeWholeFile` removes its file if the last sync fails. */
-const replaceCurrent = (folder: string, content: string): void => {
-  const next = join(folder, "CURRENT.next")
-  writeWholeFile(next, content)
-  renameSync(next, join(folder, "CURRENT"))
-  syncDirectory(folder)
-}
+const replaceCurrent = (folder: string, content: string): void => replaceWholeFile(join(folder, "CURRENT"), content)
 
 /**
  * Points CURRENT at the earlier MANIFEST if a power loss has lost the new MANIFEST. Returns a function that undoes the

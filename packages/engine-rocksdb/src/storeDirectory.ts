@@ -109,13 +109,17 @@ export const openDirectory = (binding: Binding, directory: string, folders: Read
       // RocksDB only reads, replaces or deletes its other existing files.
       ensureFile(join(directory, dataFolder, "LOCK"))
     }
+    const oldFiles = new Set(readdirSync(join(directory, dataFolder)))
+    // RocksDB writes CURRENT and LOG anew at each start, and keeps the previous LOG under a new name.
+    const isNew = (name: string) =>
+      ["CURRENT", "LOG"].includes(name) || !(oldFiles.has(name) || name.startsWith("LOG.old."))
     return {
       complete: () => {
         undoRepair = undefined
         if (!isComplete) complete(directory, folders)
         lockMarker()
       },
-      adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK"),
+      adoptFiles: () => adoptFiles(join(directory, dataFolder), (name) => name !== "LOCK", isNew),
       release
     }
   } catch (cause) {

@@ -7,9 +7,9 @@
  * A conversion to another engine replaces the kind with a `ConversionMark`. Every release refuses a directory whose
  * `engine` file contains anything but the expected kind, so the mark also stops releases that predate conversions.
  */
-import { closeSync, lstatSync, openSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs"
+import { closeSync, lstatSync, openSync, readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, isPresent, syncDirectory, writeWholeFile, writeWholeFiles } from "@reefkv/base"
+import { codeOf, isPresent, replaceWholeFile, writeWholeFile, writeWholeFiles } from "@reefkv/base"
 import { EngineError } from "./EngineError.ts"
 
 const markerName = "engine"
@@ -74,12 +74,7 @@ export const replaceMarkerFile = (directory: string, marker: string | Conversion
     typeof marker === "string"
       ? marker
       : `${marker.state} conversion ${JSON.stringify(marker, ["kind", "source", "target", "id"])}`
-  // Write under another name first. `writeWholeFile` removes its file if the last sync fails, which would leave the
-  // directory without a marker and thus unprotected.
-  const next = join(directory, `${markerName}.next`)
-  writeWholeFile(next, `${text}\n`)
-  renameSync(next, join(directory, markerName))
-  syncDirectory(directory)
+  replaceWholeFile(join(directory, markerName), `${text}\n`)
 }
 
 /**

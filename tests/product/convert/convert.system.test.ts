@@ -245,9 +245,10 @@ test.each([
 test.each(["mounted", "new/inner"])("the target %s gets the owner and the mode of the source", async (name) => {
   using files = scratch()
   await fillStore(files.source)
-  mkdirSync(join(files.root, "mounted"), { mode: 0o755 })
+  mkdirSync(join(files.root, "mounted"), { mode: 0o700 })
   chmodSync(files.source, 0o700)
-  if (process.geteuid() === 0) chownSync(files.source, 1234, 1234)
+  if (process.geteuid() === 0)
+    for (const path of [files.source, join(files.root, "mounted")]) chownSync(path, 1234, 1234)
   const target = join(files.root, name)
   await convert(files.source, target, "sqlite")
   const paths = [join(files.root, name.split("/")[0]), target, join(target, "data.db")]

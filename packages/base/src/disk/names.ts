@@ -18,8 +18,15 @@ import {
 } from "node:fs"
 import { dirname, resolve } from "node:path"
 import { isDenied } from "./codeOf.ts"
-import { inheritRights } from "./ownership.ts"
+import { inheritFolderRights, inheritRights, isRootsTool, keepRightsAsRoot } from "./ownership.ts"
 import { syncData, syncDirectory, syncFile } from "./sync.ts"
+
+/** Returns `path` and its parents as far as they do not exist, the innermost first. */
+export const missingFolders = (path: string): ReadonlyArray<string> => {
+  const missing: Array<string> = []
+  for (let at = resolve(path); !existsSync(at) && at !== dirname(at); at = dirname(at)) missing.push(at)
+  return missing
+}
 
 /**
  * Creates a directory and its missing parents, and syncs the parent of each new directory. An existing empty directory
@@ -28,8 +35,7 @@ import { syncData, syncDirectory, syncFile } from "./sync.ts"
  * directory keeps its mode.
  */
 export const makeDirectory = (path: string, mode = 0o700): void => {
-  const missing: Array<string> = []
-  for (let at = resolve(path); !existsSync(at) && at !== dirname(at); at = dirname(at)) missing.push(at)
+  const missing = missingFolders(path)
   mkdirSync(path, { recursive: true, mode })
   const made = missing.length === 0 && readdirSync(path).length === 0 ? [resolve(path)] : missing
   try {
@@ -38,6 +44,16 @@ export const makeDirectory = (path: string, mode = 0o700): void => {
     for (const directory of missing) rmdirSync(directory)
     throw cause
   }
+}
+
+/**
+ * Like `makeDirectory`, for the directory of a database. A tool that runs as root creates it for a service, so the new
+ * folders inherit the access rights of their parent.
+ */
+export const makeDataDirectory = (path: string): void => {
+  const missing = isRootsTool() ? missingFolders(path) : []
+  makeDirectory(path)
+  for (const folder of missing.toReversed()) inheritFolderRights(folder)
 }
 
 /**
@@ -76,6 +92,8 @@ export const renameFiles = (renames: ReadonlyArray<readonly [from: string, to: s
 /** `renameFiles` for one file. */
 export const renameFile = (from: string, to: string): void => renameFiles([[from, to]])
 
+const draftOf = (path: string): string => `${path}.creating`
+
 /**
  * Writes small files in one directory. After a power loss each file is either complete or absent, and all files are
  * durable once the call returns. Without a `mode`, they inherit the access rights of the directory.
@@ -84,9 +102,8 @@ export const writeWholeFiles = (
   files: ReadonlyArray<readonly [path: string, content: string]>,
   mode?: number
 ): void => {
-  const draftOf = (path: string): string => `${path}.creating`
   try {
-    for (const [path, content] of files) writeSynced(draftOf(path), content, mode)
+    for (const [path, content] of files) writeSynced(draftOf(path), path, content, mode)
     renameFiles(files.map(([path]) => [draftOf(path), path]))
   } finally {
     for (const [path] of files) rmSync(draftOf(path), { force: true })
@@ -100,12 +117,31 @@ export const writeWholeFiles = (
 export const writeWholeFile = (path: string, content: string, mode?: number): void =>
   writeWholeFiles([[path, content]], mode)
 
-const writeSynced = (path: string, content: string, mode: number | undefined): void => {
+/**
+ * Replaces a small file, so that it has the old or the new content after a failure or a power loss. `writeWholeFile`
+ * would remove the file if its last sync failed.
+ */
+export const replaceWholeFile = (path: string, content: string): void => {
+  const next = `${path}.next`
+  try {
+    writeSynced(draftOf(next), path, content, undefined)
+    renameFile(draftOf(next), next)
+  } finally {
+    rmSync(draftOf(next), { force: true })
+  }
+  renameSync(next, path)
+  syncDirectory(dirname(path))
+}
+
+const writeSynced = (path: string, finalPath: string, content: string, mode: number | undefined): void => {
   // Remove any temporary file that a crash has left, because it may have a different mode.
   rmSync(path, { force: true })
   const fd = openSync(path, "wx", mode ?? 0o600)
   try {
-    if (mode === undefined) inheritRights(fd, dirname(path))
+    if (mode === undefined) {
+      inheritRights(fd, dirname(path))
+      keepRightsAsRoot(fd, finalPath)
+    }
     writeFileSync(fd, content)
     syncData(fd)
   } finally {

@@ -1,7 +1,8 @@
 /**
  * New files and folders inherit the owner, group and mode of their directory, regardless of the process's user and
  * umask. So root or a member of the directory's group can work in the directory without leaving files that its owner
- * cannot use. Rights for other users are never inherited, because `mkdir` and the roots of volumes grant them by default.
+ * cannot use. Rights for other users are not inherited, because `mkdir` and the roots of volumes grant them by default.
+ * The exception is root in a directory to which all users may write (`passesOnToOthers`).
  *
  * Access rights are changed only through a descriptor and never by path, because another user of the directory could
  * replace the path with a link.
@@ -22,7 +23,7 @@ import {
   type Stats,
   statSync
 } from "node:fs"
-import { dirname, join } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import { codeOf, isDenied } from "./codeOf.ts"
 
 interface Rights {
@@ -59,14 +60,43 @@ const ifPossible = (change: () => void): boolean => {
 export const withoutOthers = (mode: number): number =>
   mode & ((mode & 0o020) !== 0 || (mode & 0o004) === 0 ? ~0o007 : ~0o077)
 
+/** The number of running commands of an operator's tool. */
+let toolCommands = 0
+
+/**
+ * Declares that this process is an operator's tool, until the returned function is called. A tool that runs as root
+ * works for a service whose user it does not know.
+ */
+export const actAsTool = (): (() => void) => {
+  toolCommands++
+  return () => void toolCommands--
+}
+
+export const isRoot = (): boolean => process.geteuid?.() === 0
+export const isRootsTool = (): boolean => isRoot() && toolCommands > 0
+
+const isOpenToAll = (mode: number): boolean => (mode & (stickyBit | 0o002)) === 0o002
+
+/**
+ * True if root must pass on the rights of other users, because they may be a service's only access to the directory.
+ * A program of root may be the service itself, so it does this only inside another open directory. There the mode is an
+ * operator's decision, and not the default of a volume.
+ */
+const passesOnToOthers = (directory: string, mode: number): boolean =>
+  isRoot() && isOpenToAll(mode) && (isRootsTool() || isOpenToAll(statSync(dirname(resolve(directory))).mode))
+
+/** Returns the mode of `directory` without the rights that what is made from it must not have. */
+export const modeFrom = (directory: string, { mode }: Stats): number =>
+  passesOnToOthers(directory, mode) ? mode : withoutOthers(mode)
+
 /**
  * Returns the access rights that a new entry of `directory` should get. In a directory with the sticky bit, such as
  * /tmp, the entry stays private to its creator.
  */
 const rightsIn = (directory: string, own: Stats): Rights => {
-  const { gid, mode, uid } = statSync(directory)
-  return (mode & stickyBit) === 0
-    ? { uid, gid, mode: withoutOthers(mode) }
+  const found = statSync(directory)
+  return (found.mode & stickyBit) === 0
+    ? { uid: found.uid, gid: found.gid, mode: modeFrom(directory, found) }
     : { uid: own.uid, gid: own.gid, mode: 0o700 }
 }
 
@@ -92,6 +122,22 @@ export const inheritRights = (fd: number, directory: string): void => {
   const inherited = inheritOwner(directory, own, (uid, gid) => fchownSync(fd, uid, gid))
   const mode = own.isDirectory() ? (inherited & 0o2777) | 0o700 : (inherited & 0o666) | 0o600
   if ((own.mode & 0o7777) !== mode) ifPossible(() => fchmodSync(fd, mode))
+}
+
+/**
+ * Gives a file that this process has just created the mode of the file that it will replace. Root also keeps that
+ * file's owner and group.
+ */
+export const keepRights = (fd: number, { gid, mode, uid }: Stats): void => {
+  const own = fstatSync(fd)
+  if (isRoot() && (own.uid !== uid || own.gid !== gid)) ifPossible(() => fchownSync(fd, uid, gid))
+  if (own.mode !== mode) ifPossible(() => fchmodSync(fd, mode & 0o777))
+}
+
+/** If this process is root, gives its new file `fd` the rights of the file at `path`, if there is one to replace. */
+export const keepRightsAsRoot = (fd: number, path: string): void => {
+  const replaced = isRoot() ? lstatSync(path, { throwIfNoEntry: false }) : undefined
+  if (replaced?.isFile()) keepRights(fd, replaced)
 }
 
 const closing = (fd: number, use: (fd: number) => void): void => {
@@ -143,10 +189,14 @@ export const ensureFile = (path: string): void => {
 /** Opens an existing file, and fails with ELOOP if the name is a symbolic link. */
 export const openNoFollow = (path: string, flags: number): number => openSync(path, flags | O_NOFOLLOW)
 
-/** Takes the rights of other users from an existing folder, as far as this process may. A link is left as it is. */
+/**
+ * Takes the rights of other users from an existing folder of this process's user. A link is left as it is. Root leaves
+ * a folder alone that may be a service's.
+ */
 const closeToOthers = (path: string): void => {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found?.isDirectory() !== true || (found.mode & 0o007) === 0) return
+  if (isRootsTool() || (isRoot() && (found.uid !== 0 || isOpenToAll(found.mode)))) return
   try {
     closing(openNoFollow(path, constants.O_RDONLY | O_DIRECTORY), (fd) =>
       fchmodSync(fd, withoutOthers(fstatSync(fd).mode & 0o7777))
@@ -156,6 +206,12 @@ const closeToOthers = (path: string): void => {
   }
 }
 
+/** Gives a folder that this process has just created the owner, group and mode of its parent. */
+export const inheritFolderRights = (path: string): void => {
+  if (process.platform === "win32") return
+  closing(openNoFollow(path, constants.O_RDONLY | O_DIRECTORY), (fd) => inheritRights(fd, dirname(path)))
+}
+
 /**
  * Creates a folder in an existing directory unless the name is taken. `makeDirectory` makes the name durable. An
  * existing folder is closed to other users, because 0.13 and earlier releases let its files inherit their rights.
@@ -163,24 +219,30 @@ const closeToOthers = (path: string): void => {
 export const ensureFolder = (path: string): void => {
   unlessTaken(() => {
     mkdirSync(path, { mode: 0o700 })
-    if (process.platform === "win32") return
-    closing(openNoFollow(path, constants.O_RDONLY | O_DIRECTORY), (fd) => inheritRights(fd, dirname(path)))
+    inheritFolderRights(path)
   })
   if (process.platform !== "win32") closeToOthers(path)
 }
 
 /**
  * Applies `inheritRights` to the files that a library has created in `directory`. This opens and closes each file,
- * which releases this process's POSIX locks on it.
+ * which releases this process's POSIX locks on it. Root skips the files that are not new, except those that a killed
+ * process of root has left in another user's directory.
  */
-export const adoptFiles = (directory: string, isWanted: (name: string) => boolean): void => {
+export const adoptFiles = (
+  directory: string,
+  isWanted: (name: string) => boolean,
+  isNew: (name: string) => boolean = () => true
+): void => {
   if (process.platform === "win32") return
+  const keepsOldFiles = isRoot() && statSync(directory).uid === 0
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
-    if (!entry.isFile() || !isWanted(entry.name)) continue
+    if (!entry.isFile() || !isWanted(entry.name) || (keepsOldFiles && !isNew(entry.name))) continue
     try {
       closing(openNoFollow(join(directory, entry.name), constants.O_RDONLY | constants.O_NONBLOCK), (fd) => {
         // Skip a file with several hard links, because it may also belong to another directory.
-        if (fstatSync(fd).nlink === 1) inheritRights(fd, directory)
+        const { nlink, uid } = fstatSync(fd)
+        if (nlink === 1 && uid === process.geteuid?.()) inheritRights(fd, directory)
       })
     } catch (cause) {
       // Ignore a file that the library has deleted in the meantime, or that belongs to another user.
@@ -207,7 +269,7 @@ export const refuseForeignLinks = (directory: string, isWanted: (name: string) =
     // A hard link is suspicious only if root owns the file. A file of any other user may have been legitimately created
     // by a member of the directory's group.
     const isSafe = link.isSymbolicLink() ? user === 0 || target?.uid === user : user === 0 || link.uid !== 0
-    if (isSafe || process.geteuid?.() !== 0) continue
+    if (isSafe || !isRoot()) continue
     const message = `${path} is a link to something that does not belong to user ${user}, so root does not follow it. Remove the link, or run as that user`
     throw Object.assign(new Error(message), { code: "ELOOP" })
   }

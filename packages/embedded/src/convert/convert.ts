@@ -22,6 +22,7 @@ import type { EngineFactory } from "@reefkv/engine"
 import { type ConversionMark, explainMark, replaceMarkerFile } from "@reefkv/engine"
 import { checkLogPages } from "@reefkv/engine-sqlite/embedded"
 import { Effect } from "effect"
+import { createTarget } from "../directory/createTarget.ts"
 import { nodeMark } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { type EngineChoice, loadEngine } from "../engines/loadEngine.ts"
@@ -31,7 +32,6 @@ import { assuming, factoryOf, openContents, openSource, refusal, type SourcePart
 import {
   clearTarget,
   copyFiles,
-  createTarget,
   hasConversionId,
   isUnused,
   markUnfinished,

@@ -4,27 +4,17 @@ import {
   constants,
   copyFileSync,
   existsSync,
-  lchownSync,
   lstatSync,
   mkdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
-  type Stats,
-  statSync,
   symlinkSync
 } from "node:fs"
 import { dirname, join } from "node:path"
-import {
-  createEmptyFile,
-  ensureFolder,
-  makeDirectory,
-  syncDirectory,
-  syncFile,
-  withoutOthers,
-  writeWholeFile
-} from "@reefkv/base"
+import { createEmptyFile, ensureFolder, makeDirectory, syncDirectory, syncFile, writeWholeFile } from "@reefkv/base"
 import { type ConversionMark, readMarkerFile, replaceMarkerFile } from "@reefkv/engine"
+import { keepOwner } from "../directory/createTarget.ts"
 import { namesInPart } from "../directory/engines.ts"
 import { verifyFileCopy } from "../directory/verifyFileCopy.ts"
 
@@ -39,28 +29,6 @@ export const isUnused = (target: string): boolean =>
   !existsSync(target) ||
   namesInPart(target).length === 0 ||
   (readMarkerFile(target) === "" && namesInPart(target).every((name) => /^engine(\.next(\.creating)?)?$/.test(name)))
-
-/**
- * Gives the file the source's owner if the process runs as root, so that root can convert the directory of a service.
- */
-const keepOwner = (path: string, { gid, uid }: Stats): void => {
-  if (process.geteuid?.() === 0) lchownSync(path, uid, gid)
-}
-
-/**
- * Creates the target with the owner and the mode of the source, which the engines' files then inherit. Newly created
- * parent directories get that owner too.
- */
-export const createTarget = (source: string, target: string): void => {
-  const folders = [target]
-  for (let at = dirname(target); !existsSync(at); at = dirname(at)) folders.push(at)
-  makeDirectory(target)
-  const stats = statSync(source)
-  for (const folder of folders) keepOwner(folder, stats)
-  // A mount point can belong to another user, and then only root may change its mode.
-  const user = process.geteuid?.() ?? 0
-  if (user === 0 || statSync(target).uid === user) chmodSync(target, withoutOthers(stats.mode & 0o2777) | 0o700)
-}
 
 /**
  * Saves the conversion's id in a file that remains after the marks are removed. An undo needs the id to distinguish the

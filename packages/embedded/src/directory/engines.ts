@@ -10,7 +10,14 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
-import { codeOf, ensureFolder, isBehindBrokenLink, makeDirectory, refuseForeignLinks, vanishedText } from "@reefkv/base"
+import {
+  codeOf,
+  ensureFolder,
+  isBehindBrokenLink,
+  makeDataDirectory,
+  refuseForeignLinks,
+  vanishedText
+} from "@reefkv/base"
 import { invalidArgument, KvError } from "@reefkv/client"
 import {
   conversionProblem,
@@ -127,7 +134,7 @@ export const makeParts = (directory: string, isInner: boolean): Effect.Effect<vo
   Effect.try({
     try: () => {
       if (isInner) ensureFolder(directory)
-      makeDirectory(directory)
+      makeDataDirectory(directory)
       for (const part of PARTS) ensureFolder(join(directory, part))
     },
     catch: (cause) => {

@@ -10,9 +10,10 @@
 import { copyFileSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import {
+  adoptFiles,
   codeOf,
   ensureFolder,
-  makeDirectory,
+  makeDataDirectory,
   refuseForeignLinks,
   renameFile,
   syncDirectory,
@@ -71,6 +72,7 @@ const movePart = (from: string, to: string): void => {
     } catch (cause) {
       if (codeOf(cause) !== "EXDEV") throw cause
       copyFileSync(join(from, name), join(to, name))
+      adoptFiles(to, (one) => one === name)
       syncFile(join(to, name))
       verifyFileCopy(join(from, name), join(to, name))
     }
@@ -130,7 +132,7 @@ export const openStage = Effect.fnUntraced(function* (
     syncDirectory(directory)
   }
   yield* onFiles(directory, () => {
-    makeDirectory(directory)
+    makeDataDirectory(directory)
     refuseForeignLinks(directory, (name) => [restoringFolder, restoredFolder].includes(name))
   })
   yield* lockForRestore(directory, onWait)

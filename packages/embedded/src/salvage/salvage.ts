@@ -11,11 +11,13 @@
  */
 import { existsSync, realpathSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
+import { isRoot } from "@reefkv/base"
 import { rawFamilies } from "@reefkv/engine"
 import { BulkLoad, type LoadedFamilies, readOps } from "@reefkv/engine-sqlite"
 import { type ApiVersion, composeTimestamp, historyStartName, KEYSPACE_ID_DEFAULT } from "@reefkv/wire"
 import { BigInt as BigInts, Effect, Exit } from "effect"
 import { makeEmbeddedClient } from "../clients/embeddedClient.ts"
+import { createTarget } from "../directory/createTarget.ts"
 import { namesInPart } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
 import { openStage } from "../directory/staging.ts"
@@ -123,6 +125,7 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
     if (existsSync(target) && namesInPart(target).length > 0) throw new Error("it is not empty; choose a new directory")
   })
   const stores = yield* openSource(source, apiVersion)
+  if (isRoot()) yield* changeFiles(`cannot salvage into ${target}`, () => createTarget(source, target))
   const stage = yield* openStage(target, () => {})
   if (stage === undefined) return yield* refusal(`another program has created a database in ${target}`)
   yield* stage.clear

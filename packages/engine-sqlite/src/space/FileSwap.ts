@@ -10,9 +10,9 @@
  * - Syncing the directory on another thread, unless `mayBlock` is set. A write does the same as while draining.
  * - Failed, if a sync or the reopening has failed. A write is refused. Any other failure leads back to idle.
  */
-import { close, closeSync, constants, fchmodSync, fstatSync, openSync, renameSync, statSync } from "node:fs"
+import { close, closeSync, constants, fstatSync, openSync, renameSync, statSync } from "node:fs"
 import { dirname } from "node:path"
-import { isPresent, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/base"
+import { isPresent, keepRights, openNoFollow, syncDirectory, syncDirectoryLater, syncFileLater } from "@reefkv/base"
 import { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
 import type { DataFile } from "../data/DataFile.ts"
@@ -24,15 +24,12 @@ import { isSyncFailure } from "../file/WriteAheadLog.ts"
 import { draftPath } from "../worker/Draft.ts"
 import type { Work } from "../worker/workerProtocol.ts"
 
-/** Copies the file mode of `data.db` to the draft, because an operator may have changed that mode. */
+/** Copies the access rights of `data.db` to the draft, because an operator may have changed them. */
 const keepMode = (draft: string, path: string): void => {
-  const { mode } = statSync(path)
   const fd = openNoFollow(draft, constants.O_RDWR)
   try {
-    const own = fstatSync(fd)
-    // Only the owner or root can change the mode, and another member of the directory's group may have created the
-    // draft.
-    if (own.mode !== mode && [0, own.uid].includes(process.geteuid?.() ?? 0)) fchmodSync(fd, mode)
+    // Skip a file with several hard links, because it may also belong to another directory.
+    if (fstatSync(fd).nlink === 1) keepRights(fd, statSync(path))
   } finally {
     closeSync(fd)
   }

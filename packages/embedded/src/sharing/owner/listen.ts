@@ -13,7 +13,7 @@ import {
 } from "node:fs"
 import type { Socket } from "node:net"
 import { basename, join } from "node:path"
-import { codeOf, inheritOwner, openNoFollow, writeWholeFile } from "@reefkv/base"
+import { codeOf, inheritOwner, isRoot, openNoFollow, writeWholeFile } from "@reefkv/base"
 import { Effect, Result, type Scope } from "effect"
 import { pipeName, removeSocket, shortPath, socketPath } from "../protocol/socketDiscovery.ts"
 
@@ -54,7 +54,8 @@ const listenOn = Effect.fnUntraced(function* (path: string, onSocket: OnSocket) 
 
 /**
  * Moves the socket `name` from this process's private `folder` into `directory`, after granting access to the owner of
- * that directory, and to its group if the group may write there.
+ * that directory, and to its group if the group may write there. Root takes these rights from the folder `store`,
+ * because the directory may be a volume that does not belong to the service.
  */
 const publish = (directory: string, folder: string, name: string): void => {
   const fd = openNoFollow(folder, constants.O_RDONLY | constants.O_DIRECTORY)
@@ -66,8 +67,10 @@ const publish = (directory: string, folder: string, name: string): void => {
     const path = join(uid === 0 && process.versions["deno"] === undefined && existsSync(pinned) ? pinned : folder, name)
     const own = lstatSync(path)
     if (!own.isSocket() || own.uid !== uid || (folderMode & 0o077) !== 0) throw new Error(`${folder} is not private`)
-    const mode = inheritOwner(directory, own, (owner, group) => lchownSync(path, owner, group))
-    chmodSync(path, 0o600 | (mode & 0o020 ? 0o060 : 0))
+    const store = join(directory, "store")
+    const model = isRoot() && existsSync(store) ? store : directory
+    const mode = inheritOwner(model, own, (owner, group) => lchownSync(path, owner, group))
+    chmodSync(path, 0o600 | (mode & 0o020 ? 0o060 : 0) | (mode & 0o002 ? 0o006 : 0))
     renameSync(path, socketPath(directory))
   } finally {
     closeSync(fd)
