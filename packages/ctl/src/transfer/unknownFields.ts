@@ -3,7 +3,8 @@
  * depth. Exported rows need no check, because they are stored with all their fields.
  *
  * The outline decides most rows. Where it cannot, as in a union without a tag or with a schema of an unknown library,
- * the schema runs on a copy of the value, and the output is compared with the input.
+ * the schema runs on a copy of the value, and the output is compared with the input. What a transform hides from
+ * that comparison is found by lostBeforeTransform.ts.
  */
 import {
   type AnyCollection,
@@ -19,11 +20,11 @@ import {
   shownPath,
   variantsOf
 } from "@reefkv/database"
-import { isConverted } from "./convertedParts.ts"
+import { hasConvertedPart, isConverted } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
+import { elementsOf, elementTypeOf, lostBeforeTransform, type Path } from "./lostBeforeTransform.ts"
 import type { ImportOptions } from "./options.ts"
 
-type Path = ReadonlyArray<string | number>
 type Fields = Record<string, unknown>
 type Variants = ReturnType<typeof variantsOf>
 
@@ -31,12 +32,6 @@ const sampleUuid = "01900000-0000-7000-8000-000000000000"
 
 const refusal = (problem: string, path: Path): BadInput =>
   new BadInput(`${problem} ${shown(shownPath(path))}. Rename it, or add --ignore-unknown`)
-
-const elementTypeOf = (value: unknown) =>
-  Array.isArray(value) ? "array" : value instanceof Set ? "set" : value instanceof Map ? "map" : undefined
-
-const elementsOf = (value: unknown): ReadonlyArray<unknown> =>
-  Array.isArray(value) ? value : value instanceof Set || value instanceof Map ? [...value.values()] : []
 
 const knownIn = (variants: Variants, name: string): SchemaNode | undefined =>
   fieldIn(variants, name) ?? (variants.some(({ isLoose }) => isLoose) ? anything : undefined)
@@ -143,7 +138,7 @@ export class UnknownFields {
       this.checkOneVariant(variants, names)
   }
 
-  /** Refuses a mix of the fields of several variants. `compare` cannot find that mix if the union has a transform. */
+  /** Refuses a mix of the fields of several variants. */
   private checkOneVariant(variants: Variants, names: ReadonlyArray<string>): void {
     const [fewest = []] = variants
       .map((one) => names.filter((name) => !knownIn([one], name) && !this.isKey([...this.path, name])))
@@ -155,11 +150,17 @@ export class UnknownFields {
     return inner === undefined && this.keyFields.includes(String(name))
   }
 
+  /** True if the path is that of the id which `compare` has added. */
+  private isSample(value: unknown, [name, inner]: Path): boolean {
+    const field = this.generated?.field
+    return inner === undefined && field === name && field !== undefined && isFields(value) && value[field] === undefined
+  }
+
   private async compare(value: unknown): Promise<void> {
     const input = copyOf(value)
     // The schema may require an id that the write generates later.
     if (this.generated !== undefined && isFields(input)) input[this.generated.field] ??= this.generated.sample
-    const result = await this.schema["~standard"].validate(input)
+    const result = await this.schema["~standard"].validate(copyOf(input))
     // The write reports an invalid value.
     if (result.issues !== undefined) return
     const given = isFields(value)
@@ -167,5 +168,9 @@ export class UnknownFields {
       : value
     const lost = lostIn(this.outline ?? anything, given, result.value, [])
     if (lost !== undefined) throw refusal("the schema would drop", lost)
+    if (this.outline === undefined || !hasConvertedPart(this.outline)) return
+    for await (const path of lostBeforeTransform(this.outline, input, [])) {
+      if (!this.isKey(path) && !this.isSample(value, path)) throw refusal("the schema would drop", path)
+    }
   }
 }

@@ -1,6 +1,6 @@
 /** Schemas that drop fields. Each has a value that it keeps whole, and one of which it would drop the named part. */
 import { type } from "arktype"
-import { Schema } from "effect"
+import { Schema, SchemaGetter } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { collection } from "../../../reefkv/src/index.ts"
@@ -9,6 +9,19 @@ const item = z.object({ a: z.number() })
 const [good, bad] = [{ a: 1 }, { a: 1, b: 2 }]
 const tagged = [item.extend({ t: z.literal("x") }), z.object({ t: z.literal("y"), b: z.number() })] as const
 const untagged = z.union([item, z.object({ b: z.number() })])
+const longer = item.extend({ b: z.number().max(1) })
+const withSum = (one) => ({ ...one, sum: one.a + (one.b ?? 0) })
+const [vItem, eItem] = [{ a: v.number() }, { a: Schema.Number }]
+const eSum = (members) =>
+  Schema.Union(members).pipe(
+    Schema.decodeTo(Schema.Unknown, {
+      decode: SchemaGetter.transform(withSum),
+      encode: SchemaGetter.forbidden(() => "")
+    })
+  )
+const eLonger = Schema.Struct({ ...eItem, b: Schema.Number.check(Schema.isLessThan(2)) })
+/** Only the longer member takes its `b`, and that does not change the sum. */
+const whole = { a: 1, b: 0 }
 
 const parts = {
   nested: [item, good, bad, "b"],
@@ -23,6 +36,19 @@ const parts = {
   untagged: [untagged, { b: 2 }, bad, "b"],
   firstMatch: [z.union([item, item.extend({ b: z.number() })]), good, bad, "b"],
   transformed: [untagged.transform((one) => ({ ...one })), good, bad, "b"],
+  transformedFirstMatch: [z.union([item, longer]).transform(withSum), good, whole, "b"],
+  transformedSecondMatch: [z.union([longer, item]).transform(withSum), whole, bad, "b"],
+  transformedMembers: [z.union([longer.transform(withSum), item.transform(withSum)]), whole, bad, "b"],
+  inTransformed: [z.array(z.union([longer, item])).transform((all) => all.map(withSum)), [whole], [good, bad], "1.b"],
+  transformedSide: [
+    z
+      .union([longer, item])
+      .and(z.object({ c: z.number() }))
+      .transform(withSum),
+    { ...whole, c: 3 },
+    { ...bad, c: 3 },
+    "b"
+  ],
   intersection: [item.and(z.object({ c: z.number() })), { ...good, c: 3 }, { ...bad, c: 3 }, "b"],
   orDate: [z.union([z.date(), item]), good, bad, "b"]
 }
@@ -34,6 +60,20 @@ const wholes = {
   tuple: [v.object({ part: v.tuple([v.number()]) }), [1], [1, 2], "1"],
   arktype: [type({ part: { "+": "delete", a: "number" } }), good, bad, "b"],
   effect: [Schema.toStandardSchemaV1(Schema.Struct({ part: Schema.Struct({ a: Schema.Number }) })), good, bad, "b"],
+  valibotUnion: [
+    v.object({
+      part: v.pipe(v.union([v.object({ ...vItem, b: v.literal(0) }), v.object(vItem)]), v.transform(withSum))
+    }),
+    whole,
+    bad,
+    "b"
+  ],
+  effectUnion: [
+    Schema.toStandardSchemaV1(Schema.Struct({ part: eSum([eLonger, Schema.Struct(eItem)]) })),
+    whole,
+    bad,
+    "b"
+  ],
   other: [{ "~standard": other }, good, bad, "b"]
 }
 
