@@ -74,9 +74,9 @@ const search = async (q: DatabaseSnapshot, query: z.infer<typeof Search>): Promi
     return { rows: await q.in(articles).list(newest).values(), total: Number(await q.total(articleCount)) }
 
   const liked = fanId ? await q.in(favorites).find({ userId: fanId }).values() : undefined
-  const optional = { authorId: authorId || undefined, "tagList[]": tag || undefined }
-  const anyOf = { id: liked?.map(({ articleId }) => articleId) }
-  return pageOf(q.in(articles).find({}, { ...paging, optional, anyOf, sort: newestFirst }))
+  const ids = liked?.map(({ articleId }) => articleId)
+  const optional = { id: ids, authorId: authorId || undefined, "tagList[]": tag || undefined }
+  return pageOf(q.in(articles).find({}, { ...paging, optional, sort: newestFirst }))
 }
 
 const countTags = async (tx: DatabaseTransaction, names: ReadonlyArray<string>, step: 1 | -1): Promise<void> => {

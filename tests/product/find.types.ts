@@ -31,6 +31,13 @@ export const conditions = (db: Database, status: "new" | undefined): List<[numbe
   table.find({}, { startsWith: { at: "2" } })
   // @ts-expect-error: not a list
   table.find({}, { anyOf: { note: "a" } })
+  // @ts-expect-error: the list may be undefined
+  table.find({}, { anyOf: { status: status && [status] } })
+  table.find({}, { optional: { status: status && [status], note: new Set(["a"]), "tags[]": ["a", null] } })
+  // @ts-expect-error: no such status
+  table.find({}, { optional: { status: ["lost"] } })
+  // @ts-expect-error: the prefix may be undefined
+  table.list({ prefix: status && [] })
   // @ts-expect-error: a date has no case
   table.find({}, { ignoreCase: ["at"] })
   // @ts-expect-error: a misspelt field

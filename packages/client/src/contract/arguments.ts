@@ -78,8 +78,11 @@ const boundOf = (name: string, bound: Bytes): Uint8Array => {
 }
 
 /** Converts range options to `[start, end)`, in which an empty bound means unbounded. */
-export const boundsOf = ({ end, prefix, start }: KeyRangeOptions): Range => {
+export const boundsOf = (options: KeyRangeOptions): Range => {
+  const { end, prefix, start } = options
   if (prefix === undefined) {
+    // A variable that was never set must not select the keys of every prefix.
+    if ("prefix" in options) throw invalidArgument("prefix is undefined. Give it a value, or leave it out")
     return {
       start: start === undefined ? EMPTY : boundOf("start", start),
       end: end === undefined ? EMPTY : boundOf("end", end)

@@ -7,6 +7,7 @@ import { checkOptions, type Entry, type Store } from "@reefkv/client"
 import { afterPart } from "../calls/rowsChanged.ts"
 import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { rangeOf } from "../collections/keys/rowKeys.ts"
+import { checkPrefixSet } from "../collections/keys/unsetOptions.ts"
 import { findRow } from "../collections/rows/RowStore.ts"
 import { writeRow } from "../collections/rows/writeRow.ts"
 import type { Shapes } from "../collections/shapes/shapes.ts"
@@ -27,6 +28,7 @@ export const deleteExpiredRows = async (
   if (definition?.keyTypes === undefined) throw errorIn("deleteExpired", "needs a definition from collection()")
   const { name } = definition
   checkOptions(name, options, ["prefix"])
+  checkPrefixSet(name, options)
   const { end, start } = rangeOf(definition, options)
   const isSelected = ([entry, packed]: Entry): boolean => {
     const row = rowKeyOf(name, packed)

@@ -9,4 +9,10 @@ export interface Broken {
   readonly change: string
 }
 
-export const broken: ReadonlyArray<Broken> = []
+export const broken: ReadonlyArray<Broken> = [
+  {
+    suite: "conduit",
+    test: "conduit.system.test.ts: conduit: lists filter and page, and the feed has the followed authors",
+    change: "`find` refuses an undefined list in `anyOf`"
+  }
+]

@@ -8,7 +8,8 @@ import { errorIn } from "../../errors/errors.ts"
 import { rowsOf } from "../../format/layout.ts"
 import { shown } from "../../format/shown.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
-import { checkBoundsSet, claimOf, rangeOf } from "../keys/rowKeys.ts"
+import { claimOf, rangeOf } from "../keys/rowKeys.ts"
+import { refuseUnset, unsetOptionIn } from "../keys/unsetOptions.ts"
 import { type CopySource, sourceOf } from "../rows/ReadAccess.ts"
 import type { Step } from "../writes/Body.ts"
 import type { TableWriter } from "../writes/TableWriter.ts"
@@ -43,7 +44,7 @@ const checkedSource = ({ keyTypes, name }: AnyCollection, table: unknown, option
   const { overwrite = false } = options
   if (typeof overwrite !== "boolean")
     throw errorIn(name, `copyFrom: overwrite must be true or false, got ${shown(overwrite)}`)
-  checkBoundsSet(name, "copyFrom", options)
+  refuseUnset(name, "copyFrom", unsetOptionIn(options))
   const [own, others] = [keyTypes.join(", "), source.definition.keyTypes.join(", ")]
   if (own !== others)
     throw errorIn(

@@ -5,7 +5,10 @@ import type { Aggregates, FieldOrFunction, Group, GroupOptions, Sortable } from 
 
 /** A range of keys. The methods of a table also accept read-only arrays as `Prefix`. */
 export interface KeyRange<Key extends ReadonlyArray<KeyPart>, Prefix = PrefixOf<Key>, Bound = Prefix> {
-  /** Selects the rows whose keys begin with these parts. `from` and `to` must then begin with them too. */
+  /**
+   * Selects the rows whose keys begin with these parts. `from` and `to` must then begin with them too. An undefined prefix
+   * is refused; `[]` selects all rows.
+   */
   readonly prefix?: Prefix
   /** The start of the range, inclusive. You can leave out the last parts of the key. */
   readonly from?: Bound
@@ -139,8 +142,8 @@ export interface ListWriteOptions {
  * `batchSize`. `delete` commits page by page there, and its error has `rowsChanged`. All three skip rows that no longer
  * match, so `where` can run more than once for a row.
  *
- * The methods refuse a bound or a `where` that is undefined. They also refuse a `from` or `to` that is outside the
- * prefix, or whose type differs from the stored values.
+ * The methods refuse a bound, `where`, `limit` or `offset` that is undefined, and an undefined `sort` beside a limit, an
+ * offset or a cursor. They also refuse a `from` or `to` that is outside the prefix, or whose type differs from the stored values.
  */
 export interface WritableList<Key, Input, Output> extends List<Key, Output> {
   /** Works like the table's `update` for each row. */

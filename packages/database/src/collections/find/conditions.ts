@@ -44,7 +44,7 @@ export type Conditions = ReadonlyMap<string, Condition>
 export const operators = ["from", "to", "startsWith", "optional", "anyOf"] as const
 type Operator = (typeof operators)[number]
 
-/** The most values of one field in `anyOf`. */
+/** The most values of one field in `anyOf` or `optional`. */
 const anyOfMax = 100_000
 /**
  * The size at which the cache of field types is cleared. The cache needs a bound, because field names can come from a
@@ -105,6 +105,9 @@ const isPlainObject = (given: unknown): given is Readonly<Record<string, unknown
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
+const isList = (given: unknown): given is Iterable<unknown> =>
+  Array.isArray(given) || (typeof given === "object" && given !== null && kindOf(given) === "Set")
+
 /**
  * Validates one operand and adds it to the condition. `operator` is undefined for the first argument of `find`. A
  * field's bounds must be added before its values.
@@ -133,12 +136,13 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
     if (typeof given !== "string") throw wrong(`expected a string, got ${typeNameOf(given)}`)
     condition.startsWith = checked(given) as string
   } else {
-    const listed = operator === "anyOf" ? given : [given]
-    if (!Array.isArray(listed) && !(typeof listed === "object" && listed !== null && kindOf(listed) === "Set"))
-      throw wrong(`expected an array or a Set, got ${typeNameOf(listed)}`)
+    const listed = operator === "anyOf" || (operator === "optional" && isList(given)) ? given : [given]
+    if (listed === undefined)
+      throw wrong(`the list is undefined. For a list that can be left out, write optional: { ${shown(field)}: list }`)
+    if (!isList(listed)) throw wrong(`expected an array or a Set, got ${typeNameOf(listed)}`)
     const values = new Map<unknown, Part>()
     let count = 0
-    for (const value of listed as Iterable<unknown>) {
+    for (const value of listed) {
       if (++count > anyOfMax) throw wrong(`at most ${anyOfMax} values are allowed; split them into several calls`)
       const part = checked(value)
       if (allows(condition, part)) values.set(idOf([part]), part)
@@ -176,7 +180,7 @@ export const conditionsOf = (
     }
     for (const field of Object.keys(fields)) {
       const given = fields[field]
-      if (given === undefined && operator !== undefined) continue
+      if (given === undefined && operator !== undefined && operator !== "anyOf") continue
       const condition = conditions.get(field) ?? { field, ignoreCase: foldedFields.includes(field) }
       if (conditions.set(field, condition).size > columnsMax)
         throw errorIn(definition.name, `find accepts conditions on at most ${columnsMax} fields`)
@@ -189,17 +193,19 @@ export const conditionsOf = (
 }
 
 /** Returns the name of the first condition that is present but undefined, such as `to` or `to.createdAt`. */
-export const unsetConditionIn = (
-  options: Readonly<Partial<Record<Operator | "where", unknown>>>
-): string | undefined => {
+export const unsetConditionIn = (options: Readonly<Partial<Record<Operator, unknown>>>): string | undefined => {
   for (const operator of operators) {
     if (!(operator in options)) continue
     const fields = options[operator]
     if (!isPlainObject(fields)) return operator
     for (const field of Object.keys(fields)) if (fields[field] === undefined) return `${operator}.${field}`
   }
-  return "where" in options && options.where === undefined ? "where" : undefined
+  return undefined
 }
+
+/** Returns the first field for which `optional` has a list. */
+export const optionalListIn = ({ optional }: { readonly optional?: unknown }): string | undefined =>
+  isPlainObject(optional) ? Object.keys(optional).find((field) => isList(optional[field])) : undefined
 
 const allowsPath = (condition: Condition, steps: ReadonlyArray<string>, parent: unknown): boolean => {
   try {

@@ -6,7 +6,7 @@ import type { KvSnapshot } from "@reefkv/client"
 import { errorIn } from "../../errors/errors.ts"
 import { hasElements } from "../../format/indexPaths.ts"
 import { sharedRowsOf, tuplesWith } from "../../format/layout.ts"
-import { whyAbsent } from "../definitions/indexOptions.ts"
+import { isWindow, refuseUnset, unsetOptionIn } from "../keys/unsetOptions.ts"
 import { type Bound, checkBoundType } from "../lists/checkBounds.ts"
 import { unlimited } from "../lists/selectRows.ts"
 import { ColumnReader } from "../ordering/columns.ts"
@@ -14,8 +14,9 @@ import { comparePositions } from "../ordering/FirstRows.ts"
 import { keptMax } from "../ordering/order.ts"
 import { termsOf } from "../ordering/terms.ts"
 import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"
-import { type Condition, matchesMissing, rowTestOf } from "./conditions.ts"
+import { type Condition, optionalListIn, rowTestOf, unsetConditionIn } from "./conditions.ts"
 import type { FindQuery } from "./FindQuery.ts"
+import { checkFieldsKnown } from "./knownFields.ts"
 import { fewRows } from "./plan.ts"
 import { rangeOfSource } from "./SourceReader.ts"
 
@@ -91,23 +92,33 @@ const endsOf = (query: FindQuery, view: KvSnapshot, { field, ignoreCase }: Condi
     }
   }
 
-/**
- * Returns the query of a write. Throws if `unset` names a condition that the program has left undefined. Also throws for
- * `null` in a field that the schema lacks, because a misspelled name would match every row. Other conditions on such a
- * field match only the rows that store it, as `onWrite` or another version of the program may have.
- */
-export const writeQueryOf = (query: FindQuery, call: string, unset: string | undefined): WriteQuery => {
+/** What a write must know about the options of its `find`, and cannot tell from the query. */
+interface WriteOptions {
+  /** The first condition or option that the program has left undefined. */
+  readonly unset: string | undefined
+  readonly optionalList: string | undefined
+  readonly isWindow: boolean
+}
+
+export const writeOptionsOf = (options: object): WriteOptions => ({
+  unset: unsetConditionIn(options) ?? unsetOptionIn(options),
+  optionalList: optionalListIn(options),
+  isWindow: isWindow(options)
+})
+
+/** Returns the query of a write, or throws if a mistake in its options could select other rows than were meant. */
+export const writeQueryOf = (query: FindQuery, call: string, options: WriteOptions): WriteQuery => {
   const { conditions, declared, definition } = query
-  if (unset !== undefined)
-    throw errorIn(definition.name, `${call}: ${unset} is undefined. Give it a value, or leave the condition out`)
-  for (const condition of conditions.values()) {
-    const problem = matchesMissing(condition) ? whyAbsent(definition.schema, condition.field) : undefined
-    if (problem !== undefined) throw errorIn(definition.name, `${call}: ${problem}`)
-  }
+  refuseUnset(definition.name, call, options.unset)
+  // A request could send an array in place of one value. A read shows no more for it than without the filter.
+  if (options.optionalList !== undefined)
+    throw errorIn(definition.name, `${call}: optional.${options.optionalList} is a list. A write takes lists in anyOf`)
+  const checkFieldsInRows = checkFieldsKnown(query, call, options.isWindow)
   const [byKey] = declared
   return {
     rowRange: byKey === undefined ? tuplesWith(sharedRowsOf(definition.name)) : rangeOfSource(definition, byKey),
     checkBounds: async (view) => {
+      await checkFieldsInRows(view)
       for (const condition of conditions.values()) {
         for (const name of ["from", "to"] as const) {
           const [field, type] = [condition.field, condition.boundTypes?.[name]]

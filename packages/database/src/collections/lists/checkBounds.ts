@@ -12,7 +12,8 @@ import { decodeValue } from "../../format/values.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"
-import { checkBoundsSet, checkInPrefix } from "../keys/rowKeys.ts"
+import { checkInPrefix } from "../keys/rowKeys.ts"
+import { refuseUnset, unsetOptionIn } from "../keys/unsetOptions.ts"
 import type { Listed, Pages, Query, WriteQuery } from "../queries/Query.ts"
 import type { Search } from "../queries/Search.ts"
 import { searchIndex } from "../queries/searchIndex.ts"
@@ -22,22 +23,19 @@ import type { Shapes } from "../shapes/shapes.ts"
 export const boundTypeOf = (value: unknown): string =>
   isBytes(value) ? "bytes" : typeof value === "object" ? "Date" : typeof value
 
-/** Returns the types of a field or path in a row. */
-const typesAt = async (
-  definition: AnyCollection,
-  { key, row }: Listed,
-  field: string
-): Promise<ReadonlyArray<string>> => {
-  let value: unknown
+/** Returns a row's value for a check. If a migration fails it returns the stored value, so that the row can still be deleted. */
+export const valueOrStored = async (definition: AnyCollection, { key, row }: Listed): Promise<unknown> => {
   try {
-    value = await valueToStore(definition, row, key)
+    return await valueToStore(definition, row, key)
   } catch (error) {
     if (!(error instanceof CollectionError)) throw error
-    // Fall back to the stored value, so that a row whose migration fails can still be deleted.
-    value = decodeValue(row.encoded)
+    return decodeValue(row.encoded)
   }
-  return valuesAt(value, field, stepsOf(field)).map(boundTypeOf)
 }
+
+/** Returns the types of a field or path in a row. */
+const typesAt = async (definition: AnyCollection, listed: Listed, field: string): Promise<ReadonlyArray<string>> =>
+  valuesAt(await valueOrStored(definition, listed), field, stepsOf(field)).map(boundTypeOf)
 
 export interface Bound {
   readonly name: "from" | "to"
@@ -104,7 +102,7 @@ export const checkedForWrite = (
 ): WriteQuery => {
   if (query.scope.kind === "sorted")
     throw errorIn(name, `a list with sort cannot ${call} its rows, unless it comes from find`)
-  checkBoundsSet(name, call, options)
+  refuseUnset(name, call, unsetOptionIn(options))
   return {
     rowRange: query.rowRange,
     checkBounds: async (view) => {

@@ -8,6 +8,7 @@ import { shown } from "../../format/shown.ts"
 import { read, smallReadMax } from "../../store/read.ts"
 import { partsOf, storedKey } from "../../store/storedKey.ts"
 import { cursorOf, rangeAfter, type Scope, sortKeyOfCursor } from "../keys/cursors.ts"
+import { checkPrefixSet } from "../keys/unsetOptions.ts"
 import { callOrderOf, pagesInView, type ReadAccess } from "../rows/ReadAccess.ts"
 import { listPrototype } from "./listOf.ts"
 import { PageItems } from "./PageItems.ts"
@@ -57,6 +58,7 @@ const keyOf = (packed: Uint8Array): Array<KeyPart> => {
 
 export const listCounters = (access: ReadAccess, options: CounterListOptions = {}, live?: Observer): CounterList => {
   checkOptions("counters", options, ["cursor", "limit", "prefix", "reverse"])
+  checkPrefixSet("counters", options)
   const { cursor, limit = Number.POSITIVE_INFINITY, prefix = [], reverse = false } = options
   if (limit !== Number.POSITIVE_INFINITY && (!Number.isSafeInteger(limit) || limit < 0)) {
     throw errorIn("counters", `limit must be a non-negative integer, got ${shown(limit)}`)

@@ -15,6 +15,7 @@ import type { IndexFields } from "../definitions/indexEntries.ts"
 import { findList } from "../find/findList.ts"
 import { packedKeyAt } from "../keys/badInput.ts"
 import { checkIterable, keyIn, rowKey } from "../keys/rowKeys.ts"
+import { checkPrefixSet } from "../keys/unsetOptions.ts"
 import { checkedForWrite } from "../lists/checkBounds.ts"
 import { listOf } from "../lists/listOf.ts"
 import { selectionOf, type WritesOf } from "../lists/selectRows.ts"
@@ -148,11 +149,12 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
     return this.#listOf(queryByIndex(this.#access.shapes, search, cursorIn(options)), options)
   }
 
-  /** Refuses unknown options, and replaces missing options by empty ones. */
+  /** Refuses unknown options and an undefined prefix, and replaces missing options by empty ones. */
   #checked<Options extends object>(given: Options | undefined, known: ReadonlyArray<string>): Options {
     // The cast is safe, because all options of a read are optional.
     const options = given === undefined ? ({} as Options) : given
     checkOptions(this.#definition.name, options, known)
+    checkPrefixSet(this.#definition.name, options)
     return options
   }
 

@@ -9,6 +9,7 @@ import type { RowChange, RowWatch, WatchOptions } from "../contract/Table.ts"
 import type { Collection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import { checkedKey } from "../keys/rowKeys.ts"
+import { checkPrefixSet } from "../keys/unsetOptions.ts"
 import { faultyValue, isRowFault } from "../rows/faultyValue.ts"
 import { returnedValue, visibleValue } from "../rows/returnedValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
@@ -20,6 +21,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
 ): RowWatch<K, O> => {
   const { keyTypes, name } = definition
   checkOptions(name, options, ["prefix", "signal", "since"])
+  checkPrefixSet(name, options)
   const { prefix = [], signal, since } = options
   checkSignal(name, signal)
   const rows = rowsOf(name)

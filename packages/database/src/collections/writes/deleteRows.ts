@@ -8,7 +8,8 @@ import { type Range, rowsOf } from "../../format/layout.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { hasExpired, viewPage } from "../../store/storedRows.ts"
 import { packedKeyAt } from "../keys/badInput.ts"
-import { checkBoundsSet, claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
+import { claimOf, type KeyBounds, packedKey, rangeOf } from "../keys/rowKeys.ts"
+import { refuseUnset, unsetOptionIn } from "../keys/unsetOptions.ts"
 import { type PackedRow, PackedRows } from "../rows/PackedRows.ts"
 import { findRow, type RowStore } from "../rows/RowStore.ts"
 import { manyRowsMax, writeMany } from "../rows/writeMany.ts"
@@ -38,7 +39,7 @@ export const deleteMany = (writer: TableWriter, keys: Iterable<Key | KeyPart>): 
 export const clearRows = (writer: TableWriter, bounds: KeyBounds = {}): Promise<number> => {
   const { definition, isDirect, rows } = writer
   checkOptions(definition.name, bounds, ["from", "prefix", "to"])
-  checkBoundsSet(definition.name, "clear", bounds)
+  refuseUnset(definition.name, "clear", unsetOptionIn(bounds))
   const all = rangeOf(definition, bounds)
   return writer.inSteps({ ...claimOf(rows, all), onlyDeletes: true }, async (step) => {
     const size = new PageSize(clearedRowsMax)

@@ -4,6 +4,7 @@ import { checkOptions, unreadLoop } from "@reefkv/client"
 import { counted } from "@reefkv/wire"
 import { afterPart } from "../../calls/rowsChanged.ts"
 import type { TableReader } from "../../collections/contract/Table.ts"
+import { refuseUnset, unsetOptionIn } from "../../collections/keys/unsetOptions.ts"
 import { TableReads } from "../../collections/tables/TableReads.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { dueMsOf, queueMsOf } from "../../format/lanes.ts"
@@ -50,6 +51,7 @@ export interface QueuedMessage<Value> {
   readonly process?: string
 }
 
+/** An option that is present but undefined is refused, because the call would then delete other messages. */
 export interface PurgeOptions {
   /** Which messages are deleted. The default of `purge` is `"waiting"`. A message that waits for its retry is `"delayed"`. */
   readonly state?: "waiting" | "delayed"
@@ -104,13 +106,13 @@ export const makeBacklog = <Input, Output>(
   running: () => unreadLoop(list(host, queue, "running")),
   purge: async (given) => {
     const options = given === undefined ? {} : given
-    checkPurge(queue.name, options)
+    checkPurge(queue.name, "purge", options)
     return inOrder(undefined, () => purge(host, messagesOf(queue), options))
   },
   purgeGroup: async (group, given) => {
     const options = given === undefined ? {} : given
     checkName(queue.name, "the group", group)
-    checkPurge(queue.name, options)
+    checkPurge(queue.name, "purgeGroup", options)
     return inOrder(undefined, () => purge(host, messagesOf(queue), options, group))
   },
   runNow: async (id) => {
@@ -145,8 +147,10 @@ async function* list<Input, Output>(
   }
 }
 
-const checkPurge = (name: string, options: PurgeOptions): void => {
-  checkOptions(name, options, ["limit", "sentBefore", "state"])
+const checkPurge = (name: string, call: string, options: PurgeOptions): void => {
+  const known = ["limit", "sentBefore", "state"]
+  checkOptions(name, options, known)
+  refuseUnset(name, call, unsetOptionIn(options, known))
   const { limit = 0, sentBefore, state = "waiting" } = options
   if (state !== "waiting" && state !== "delayed") {
     throw errorIn(name, `state must be "waiting" or "delayed", got ${shown(state)}`)

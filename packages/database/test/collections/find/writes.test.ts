@@ -152,6 +152,6 @@ describe("a condition on a field that the schema lacks", () => {
     ["a record", z.record(z.string(), z.unknown()), "other"],
     ["no schema", unchecked(), "other"]
   ])("is not assumed for %s", async (_, schema, field) => {
-    expect(await (await fill(schema)).find({ [field]: null }).delete()).toBe(2)
+    expect(await (await fill(schema)).find({ [field]: null }).update((person) => person)).toBe(2)
   })
 })

@@ -59,7 +59,7 @@ describe("bounds", () => {
     ["to.at is undefined", "find", [{ user: "a" }, { to: { at: undefined } }]],
     ["from.at is undefined", "find", [{}, { from: { user: "a", at: undefined } }]],
     ["optional.user is undefined", "find", [{}, { optional: { user: undefined } }]],
-    ["anyOf.user is undefined", "find", [{}, { anyOf: { user: undefined } }]],
+    ["optional.user is a list", "find", [{}, { optional: { user: ["a"] } }]],
     ["startsWith.user is undefined", "find", [{}, { startsWith: { user: undefined } }]],
     ["where is undefined", "find", [{}, { where: undefined }]],
     ["to has the type Date, but a row's user has the type string", "find", [{}, { to: { user: new Date(5) } }]],

@@ -310,13 +310,13 @@ describe("writes", () => {
 
   test("refuse a bound that is undefined, as clear does", async () => {
     const table = db.in(posts)
-    await expect(table.list({ prefix: undefined }).delete()).rejects.toThrow("delete: prefix is undefined")
+    expect(() => table.list({ prefix: undefined })).toThrow("prefix is undefined")
     await expect(table.listBy("at", { from: 3, to: undefined }).delete()).rejects.toThrow("delete: to is undefined")
     await expect(table.listBy("at", { from: undefined }).patch({ at: 0 })).rejects.toThrow("patch: from is undefined")
     const byText = table.listBy("user", { startsWith: undefined })
     await expect(byText.update((post) => post)).rejects.toThrow("update: startsWith is undefined")
     expect(await byText.count()).toBe(12)
-    expect(await table.list({ cursor: undefined, limit: 2, offset: undefined }).delete()).toBe(2)
+    expect(await table.list({ cursor: undefined, limit: 2 }).delete()).toBe(2)
   })
 
   test("change all rows or none in a transaction", async () => {
