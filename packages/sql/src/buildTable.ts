@@ -2,6 +2,7 @@ import type { KvSnapshot } from "@reefkv/client"
 import { yieldToEventLoop } from "@reefkv/client"
 import { type Host, rowsOf, scanRows, tuplesWith } from "@reefkv/database"
 import { pageOf } from "./cells.ts"
+import { forgetContents } from "./contents.ts"
 import type { Table } from "./layout.ts"
 import type { Write } from "./SqlThread.ts"
 
@@ -16,6 +17,7 @@ export const buildTable = async (
   const { name } = table.layout
   await host.shapes.check(table.definition)
   await write("create", name)
+  forgetContents(table.layout)
   let count = 0
   // The thread loads one page while this thread reads the next.
   let loading: Promise<void> | undefined

@@ -1,7 +1,7 @@
 /** Gives a parameter the encoding of the value with which it is compared, or refuses it. */
 import { errorIn } from "@reefkv/database"
 import { cellOf, isDate } from "./cells.ts"
-import { conversions } from "./conversions.ts"
+import { conversions, numberRefusal } from "./conversions.ts"
 import { isList } from "./parameters.ts"
 import type { Cell } from "./protocol.ts"
 import { isSqliteTime, type Value } from "./text/operands.ts"
@@ -14,17 +14,18 @@ const inSqliteSpelling = (iso: string, { type }: Value): string => {
   return type === "seconds" ? text.replace(/\.000$/, "") : text
 }
 
+/** Throws if a Date is compared with a number. SQLite would take its text as greater than any number. */
+export const refuseDateForNumber = (value: unknown, other: Value): void => {
+  if ((other.type === "number" || other.type === "integer" || other.type === "bigint") && isDate(value))
+    throw errorIn("sql", numberRefusal(nameOf(other)))
+}
+
 /** `value` is the parameter as the caller gave it, and `cell` is its ordinary conversion. */
-export const comparedCell = (value: unknown, cell: Cell, other: Value, isRange: boolean): Cell => {
+export const comparedCell = (value: unknown, cell: Cell, other: Value): Cell => {
   if (isSqliteTime(other)) return isDate(value) ? inSqliteSpelling(String(cell), other) : cell
+  refuseDateForNumber(value, other)
   const conversion = conversionFor(other)
   if (conversion === undefined) return cell
-  // The ISO text of such a year begins with a plus sign, which sorts before all digits.
-  if (conversion === "date" && isRange && typeof cell === "string" && /^\+\d{6}-/.test(cell))
-    throw errorIn(
-      "sql",
-      `${nameOf(other)} is compared with ${cell}, but years after 9999 do not sort. Pass an earlier date`
-    )
   if (conversion === "json") {
     const type = isDate(value) ? "date" : typeof value
     if (type !== "string" && other.column?.scalars?.includes(type)) return cellOf(value, "json")

@@ -3,6 +3,7 @@
  * caller's thread applies these functions to parameters. For any other operand, the statement is rewritten to call them
  * in SQLite, so both give the same rows.
  */
+import { bigintOfKey, cellOfBigint, dateOfKey, keyOfBigint, keyOfDate } from "./orderKeys.ts"
 import type { Cell } from "./protocol.ts"
 import { toSqlite } from "./thread/integers.ts"
 import { timestampOf } from "./timestamps.ts"
@@ -49,8 +50,20 @@ const toDate = (cell: Cell, column: string): Cell => {
 const toDateOrLabel = (cell: Cell, column: string): Cell =>
   typeof cell === "string" && timestampOf(cell) === undefined ? cell : toDate(cell, column)
 
-/** A bigint is an integer if it fits into 64 bits, and decimal text otherwise. */
-export const cellOfBigint = (value: bigint): Cell => (BigInt.asIntN(64, value) === value ? value : String(value))
+/** Gives text that is compared with a Date the spelling of that Date. Other values, such as labels, stay as they are. */
+export const toTimestamp = (cell: Cell): Cell => {
+  const time = typeof cell === "string" && cell.includes("-") ? timestampOf(cell) : undefined
+  return time === undefined ? cell : time.iso + time.finerDigits
+}
+
+export const numberRefusal = (name: string): string =>
+  `${name} is a number in an unknown unit, but is compared with a Date. Pass a number, such as date.getTime()`
+
+const toComputedTime = (cell: Cell): Cell => {
+  if (typeof cell === "number" || typeof cell === "bigint" || (typeof cell === "string" && /^\d{9,}$/.test(cell)))
+    throw new Error(numberRefusal("an expression"))
+  return toTimestamp(cell)
+}
 
 export const toBigint = (cell: Cell): Cell =>
   typeof cell === "string" && /^[+-]?\d+$/.test(cell) ? cellOfBigint(BigInt(cell)) : cell
@@ -91,7 +104,13 @@ export const conversions = {
   json: toJson,
   number: toJsonNumber,
   /** Turns a whole REAL into an INTEGER just before it becomes text, so that the text is "7" and not "7.0". */
-  whole: toSqlite
+  whole: toSqlite,
+  timestamp: toTimestamp,
+  computed_time: toComputedTime,
+  date_key: keyOfDate,
+  date_of_key: dateOfKey,
+  bigint_key: keyOfBigint,
+  bigint_of_key: bigintOfKey
 }
 
 export type Conversion = keyof typeof conversions

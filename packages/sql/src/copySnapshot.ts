@@ -57,7 +57,7 @@ export const copySnapshot = async (
   }
   const select: SnapshotCopy["select"] = async (statements, callOptions) => {
     if (thread.blocked !== undefined) throw thread.blocked
-    const bound = binder.bind(statements, "batch").map(({ statement }) => statement)
+    const bound = binder.bind(statements, "batch").map(({ statement }) => statement())
     return calls.run((call) => thread.select(bound, call), callOptions)
   }
   const close = (): Promise<void> => hold(thread.close(errorIn("sql", "the copy is closed", "closed")))

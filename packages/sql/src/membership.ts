@@ -3,7 +3,7 @@
  * one prepared statement.
  */
 import { cellOf, isBytes } from "./cells.ts"
-import { comparedCell } from "./comparedParameters.ts"
+import { comparedCell, refuseDateForNumber } from "./comparedParameters.ts"
 import { elementOf } from "./parameters.ts"
 import type { Cell } from "./protocol.ts"
 import { isSqliteTime, type Value } from "./text/operands.ts"
@@ -16,6 +16,7 @@ const memberOf = (value: unknown): string => {
 }
 
 const elementsFor = (left: Value, list: ReadonlyArray<unknown>): ReadonlyArray<unknown> => {
+  for (const value of list) refuseDateForNumber(value, left)
   const conversion = conversionFor(left)
   if (conversion === "json") return list.map((value) => cellOf(value, "json"))
   if (conversion === undefined && !isSqliteTime(left)) return list
@@ -24,7 +25,7 @@ const elementsFor = (left: Value, list: ReadonlyArray<unknown>): ReadonlyArray<u
     const cell = cellOf(value)
     return typeof value === "object" && typeof cell === "string" && cell.startsWith('"') ? JSON.parse(cell) : cell
   }
-  return list.map((value) => comparedCell(value, plainOf(value), left, false))
+  return list.map((value) => comparedCell(value, plainOf(value), left))
 }
 
 /** Returns the list's members as JSON, in the encoding of `left`. */

@@ -5,8 +5,13 @@ import type { Span } from "./text/operands.ts"
 
 /** The call of a conversion around an operand. */
 export interface Call extends Span {
-  /** `strftime` converts the results of SQLite's date functions, which is faster than a call of JavaScript for each row. */
-  readonly conversion: Conversion | "strftime"
+  /**
+   * `strftime` converts the results of SQLite's date functions, which is faster than a call of JavaScript for each row.
+   * `subquery` turns a compound SELECT into a subquery, whose ORDER BY can then have calls.
+   */
+  readonly conversion: Conversion | "strftime" | "subquery"
+  /** The argument of the call, if that is not the operand as it is written: a text, or another part of the statement. */
+  readonly text?: string | Span | undefined
   /** The column that the conversion's error message names. */
   readonly column: string
 }
@@ -24,15 +29,17 @@ export const functionOf = (conversion: string): string => `reefkv_${conversion}`
 const members = "select iif(type = 'array', unhex(value ->> 0), value) from json_each(?)"
 
 /** The space separates the call from a keyword, as in `between'2027'`. */
-const openingOf = ({ conversion }: Call): string =>
-  conversion === "strftime" ? " strftime('%Y-%m-%dT%H:%M:%fZ'," : ` ${functionOf(conversion)}(`
+const openingOf = ({ conversion }: Call): string => {
+  if (conversion === "subquery") return " select * from ("
+  return conversion === "strftime" ? " strftime('%Y-%m-%dT%H:%M:%fZ'," : ` ${functionOf(conversion)}(`
+}
 
 const closingOf = ({ column, conversion }: Call): string =>
-  conversion === "strftime" ? ")" : `,'${column.replaceAll("'", "''")}')`
+  conversion === "strftime" || conversion === "subquery" ? ") " : `,'${column.replaceAll("'", "''")}')`
 
 /**
  * Adds the calls, and turns the `?` at each offset of `lists` into the subquery of a list's members. Each column of
- * `unnamed` that this changes gets its original text as an alias.
+ * `unnamed` that this changes gets its original text as an alias. Of two calls with the same span, the first is the outer.
  */
 export const rewritten = (
   sql: string,
@@ -45,10 +52,16 @@ export const rewritten = (
   const outerFirst = calls.toSorted((a, b) => a.start - b.start || b.end - a.end)
   const offsets = [...calls.map(({ start }) => start), ...lists]
   const changed = unnamed.filter(({ end, start }) => offsets.some((at) => start <= at && at < end))
+  const closings = (all: ReadonlyArray<Call>) =>
+    all.toReversed().map((call) => ({ at: call.end, text: closingOf(call), replaced: 0 }))
   const edits = [
-    ...outerFirst.toReversed().map((call) => ({ at: call.end, text: closingOf(call), replaced: 0 })),
+    ...closings(outerFirst.filter(({ conversion }) => conversion !== "subquery")),
     ...changed.map(({ end, start }) => ({ at: end, text: ` as ${quoted(sql.slice(start, end))} `, replaced: 0 })),
+    ...closings(outerFirst.filter(({ conversion }) => conversion === "subquery")),
     ...outerFirst.map((call) => ({ at: call.start, text: openingOf(call), replaced: 0 })),
+    ...calls.flatMap(({ end, start, text }) =>
+      text === undefined ? [] : { at: start, text: textOf(sql, text, calls), replaced: end - start }
+    ),
     ...lists.map((at) => ({ at, text: members, replaced: 1 }))
   ]
   let [result, from] = ["", 0]
@@ -57,4 +70,19 @@ export const rewritten = (
     from = at + replaced
   }
   return result + sql.slice(from)
+}
+
+/** Returns the text that replaces an operand. A copy of another part of the statement gets the calls of that part. */
+const textOf = (sql: string, text: string | Span, calls: ReadonlyArray<Call>): string => {
+  if (typeof text === "string") return text
+  const { end, start } = text
+  const shifted = <Moved extends Span>(span: Moved): Moved => ({
+    ...span,
+    start: span.start - start,
+    end: span.end - start
+  })
+  const inner = calls
+    .filter((call) => start <= call.start && call.end <= end)
+    .map((call) => shifted(typeof call.text === "object" ? { ...call, text: shifted(call.text) } : call))
+  return rewritten(sql.slice(start, end), inner, [], [])
 }

@@ -168,7 +168,6 @@ test.each([
   ["things where at > #", ["03/01/2027"], "'03/01/2027', which is no ISO timestamp"],
   ["things where at > #", ["Mon, 01 Mar 2027 09:00:00 GMT"], "no ISO timestamp"],
   ["things where at > #", ["2027-13-01T00:00+01:00"], "no ISO timestamp"],
-  ["things where at < #", [new Date(8.64e15)], "years after 9999"],
   ["things where at > 'now'", [], "datetime('now')"],
   ["things where at - # > 5", [new Date(0)], "only its year"],
   ["things where cast(at as date) = '2027-03-01'", [], "date(at)"],
@@ -288,7 +287,7 @@ test("a text is parsed once, and the cache is bounded", () => {
 test("a cached text is checked against the parameters of each call", () => {
   const binder = new Binder([layoutOf(things).layout])
   const bind = (at) => binder.bind([{ sql: "select 1 from things where n = 12345 and at > ?", params: [at] }], "batch")
-  expect(bind("2027-01-01 10:00")[0].statement.params).toEqual(["2027-01-01T10:00:00.000Z"])
+  expect(bind("2027-01-01 10:00")[0].statement().params).toEqual(["2027-01-01T10:00:00.000Z"])
   expect(() => bind(1e12)).toThrow("whose unit is unknown")
 })
 

@@ -24,11 +24,11 @@ test.each([
 ])("%s keeps its own literals when it is rewritten", (condition, literal) => {
   const sql = `select 1 from t where ${condition}`
   const [bound] = new Binder([layout]).bind([{ sql }], "batch")
-  expect(bound?.statement.sql).toContain(`reefkv_date(${literal},'at')`)
-  expect(bound.statement.sql.replace(/ reefkv_date\((.*?),'at'\)/g, "$1")).toBe(sql)
+  expect(bound?.statement().sql).toContain(`reefkv_date(${literal},'at')`)
+  expect(bound.statement().sql.replace(/ reefkv_date\((.*?),'at'\)/g, "$1")).toBe(sql)
 })
 
 test("a list after a literal still means membership", () => {
   const statement = { sql: "select 1 from t where n > 123 and n in (?)", params: [[1]] }
-  expect(new Binder([layout]).bind([statement], "template")[0]?.statement.sql).toContain("json_each")
+  expect(new Binder([layout]).bind([statement], "template")[0]?.statement().sql).toContain("json_each")
 })

@@ -57,13 +57,19 @@ export class Expressions {
   all(): Array<Operand> {
     const operands: Array<Operand> = []
     let isOrder = false
+    // A frame such as `range 5 preceding` computes with the term, so the term must stay a number.
+    const hasRangeFrame = this.tokens.some(
+      (token, at) =>
+        isWord(token, "range") && this.tokens.slice(at).some(({ kind }) => kind === "number" || kind === "mark")
+    )
     while (this.at < this.tokens.length) {
       isOrder ||= isSyntax(this.next, "order")
       const startsTerm = isSyntax(this.tokens[this.at - 1], "by", ",")
       const operand = this.expression()
       if (operand === undefined) this.at++
       else if (!isOrder) operands.push(operand)
-      else if (startsTerm) this.context.uses.sorted.push(operand)
+      else if (startsTerm)
+        this.context.uses.sorted.push({ value: operand, operand: hasRangeFrame ? undefined : operand })
     }
     return operands
   }
@@ -137,11 +143,9 @@ export class Expressions {
     if (parts === undefined) this.context.uses.comparisons.push({ operands, isRange })
     else {
       const rows = operands.filter(({ items }) => items?.length === parts.length)
-      for (const at of parts.keys())
-        this.compare(
-          rows.map(({ items }) => items![at]!),
-          isRange
-        )
+      // The parts of a subquery's row are unknown, and cannot be converted.
+      const unknown = isRange && rows.length < operands.length ? [{ start: 0, end: 0 }] : []
+      for (const at of parts.keys()) this.compare([...rows.map(({ items }) => items![at]!), ...unknown], isRange)
     }
   }
 
@@ -180,7 +184,7 @@ export class Expressions {
     if (text === "+") return oneOf([operand])
     if (text !== "-") return { type: "scalar" }
     this.context.uses.asNumber.push(operand)
-    return operand.literal === "integer" ? { literal: "integer" } : arithmeticOf([operand])
+    return operand.literal === "integer" ? { literal: "integer", word: `-${operand.word}` } : arithmeticOf([operand])
   }
 
   private valueAt(token: Token): Partial<Operand> {
@@ -191,7 +195,7 @@ export class Expressions {
     if (kind === "blob") return {}
     if (kind === "keyword") return this.choice()
     if (kind === "name")
-      return this.next?.inner === undefined ? this.reference(token) : this.call(text, this.next.inner)
+      return this.next?.inner === undefined ? this.reference(token) : this.call(token, this.next.inner)
     if (isQuery(inner)) return oneOf(this.context.subquery(inner).slice(0, 1))
     const items = this.inside(inner).all()
     return items.length === 1 ? items[0]! : { items }
@@ -200,13 +204,13 @@ export class Expressions {
   private reference(first: Token): Partial<Operand> {
     const path = [first.text]
     while (this.take(".")) path.push(this.tokens[this.at++]?.text ?? "")
-    const { column, type } = this.context.resolve(path.at(-1)!, path.at(-2))
-    if (path.length > 1) return { column, type }
+    const { column, sources, type } = this.context.resolve(path.at(-1)!, path.at(-2))
+    if (path.length > 1) return { column, sources, type }
     const constant = first.isQuoted || column !== undefined ? undefined : constants.get(first.text)
-    return constant ?? { column, type, word: first.text }
+    return constant ?? { column, sources, type, word: first.text }
   }
 
-  private call(name: string, inner: Tokens): Value {
+  private call({ offset, text: name }: Token, inner: Tokens): Value {
     const { uses } = this.context
     this.at++
     if (isQuery(inner)) {
@@ -224,7 +228,7 @@ export class Expressions {
       this.at += 2
       this.inside(clause.inner ?? []).all()
     }
-    return valueOfCall(name, args, inner, uses)
+    return valueOfCall(name, args, inner, this.from(offset, {}), uses)
   }
 
   /** Parses the rest of a CASE expression. */

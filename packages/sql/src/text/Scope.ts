@@ -2,8 +2,9 @@
  * Resolves the names of a SELECT as SQLite does, and follows a column through aliases, subqueries and common table
  * expressions. A name that might belong to an unknown table has no type.
  */
+import { quoted } from "../names.ts"
 import { type Context, Expressions } from "./Expressions.ts"
-import { type Operand, oneOf, type Uses, type Value } from "./operands.ts"
+import { type Operand, oneOf, type Sorted, type Span, type Uses, type Value } from "./operands.ts"
 import { isQuery, isSyntax, isWord, splitAt, splitAtCommas, type Tokens } from "./tokens.ts"
 
 export interface Relation {
@@ -20,7 +21,7 @@ const ofJsonEach: Relation = {
 const clauseWords = ["select", "values", "from", "where", "group", "having", "window", "order", "limit"]
 
 /** Drops what describes the text of an expression, because a reference to its column has another text. */
-const referenceTo = ({ column, type }: Value): Value => ({ column, type })
+const referenceTo = ({ column, sources, type }: Value): Value => ({ column, sources, type })
 
 const valueIn = ({ columns }: Relation, name: string | undefined): Value | undefined =>
   name === undefined ? undefined : columns.find(([one]) => one === name)?.[1]
@@ -49,6 +50,27 @@ const spellingOf = (tokens: Tokens): string =>
     .filter((token, at) => !isSyntax(token, ".") && !isSyntax(tokens[at + 1], "."))
     .map(({ inner, text }) => (inner === undefined ? ` ${text} ` : spellingOf(inner)))
     .join("")
+
+/** A term of an ORDER BY, and the result column to which it refers by name or by position. */
+interface Term {
+  readonly operand: Operand | undefined
+  readonly selected: Relation["columns"][number] | undefined
+}
+
+const hasMarkIn = (tokens: Tokens, span: Span): boolean =>
+  tokens.some(({ inner, kind, offset }) =>
+    inner === undefined ? kind === "mark" && span.start <= offset && offset < span.end : hasMarkIn(inner, span)
+  )
+
+/** The terms of a compound SELECT can sort it as a subquery only if all of them refer to its result columns. */
+const sortedCompound = (terms: ReadonlyArray<Term>, tokens: Tokens): Array<Sorted> => {
+  const last = tokens[tokens.findIndex((token) => isSyntax(token, "order")) - 1]
+  const compound = last && { start: tokens[0]!.offset, end: last.end }
+  const areColumns = terms.every(({ selected }) => selected !== undefined)
+  return terms.map(({ operand, selected: [name, value] = [undefined, operand ?? {}] }) =>
+    areColumns && name !== undefined ? { value, operand, text: quoted(name), compound } : { value, operand: undefined }
+  )
+}
 
 export class Scope implements Context {
   readonly uses: Uses
@@ -90,16 +112,32 @@ export class Scope implements Context {
     const scopes = parts.map(() => new Scope(this.uses, scope))
     const results = parts.map((clauses, at) => scopes[at]!.select(clauses))
     const result = results.length === 1 ? results[0]! : unionOf(results)
-    for (const term of splitAtCommas(parts.at(-1)?.get("order")?.slice(1) ?? [])) {
+    const terms = splitAtCommas(parts.at(-1)?.get("order")?.slice(1) ?? []).map((term): Term => {
       // The term of a compound SELECT repeats a result column of some part, and must be rewritten like that column.
       const spelling = spellingOf(term).replace(/ (?:collate|asc|desc|nulls) .*/s, "")
       const part = parts.findIndex((clauses) => spellingOf(clauses.get("select") ?? []).includes(spelling))
       const [operand] = new Expressions(term, scopes[part] ?? scopes[0]!).first()
       // In ORDER BY, a result column has precedence over a table's column.
-      const selected = valueIn(result, operand?.word) ?? valuesOf(result)[Number(operand?.word) - 1]
-      this.uses.sorted.push(selected ?? operand ?? {})
-    }
+      const named = result.columns.find(([name]) => name !== undefined && name === operand?.word)
+      return { operand, selected: named ?? (result.isComplete ? result.columns[Number(operand?.word) - 1] : undefined) }
+    })
+    if (parts.length === 1) this.uses.sorted.push(...terms.map((term) => scopes[0]!.sortedBy(term, tokens)))
+    else this.uses.sorted.push(...sortedCompound(terms, tokens.slice(start)))
     return result
+  }
+
+  /**
+   * Describes a term of this SELECT's ORDER BY. Inside a call, a number is no position, and a table's column has
+   * precedence over an alias. So a term that refers to a result column may need another text there.
+   */
+  private sortedBy({ operand, selected }: Term, tokens: Tokens): Sorted {
+    if (selected === undefined) return { value: operand ?? {}, operand }
+    const [name, value] = selected
+    const isShadowed = this.sources.some(([, source]) => !source.isComplete || valueIn(source, name) !== undefined)
+    if (name !== undefined && !(isShadowed && "start" in value)) return { value, operand, text: quoted(name) }
+    // A copy of a parameter would be a further parameter.
+    if (!("start" in value) || hasMarkIn(tokens, value)) return { value, operand: undefined }
+    return { value, operand, text: { start: value.start, end: value.end } }
   }
 
   private withCommonTables(tokens: Tokens): Scope {

@@ -1,5 +1,5 @@
 /** Describes how SQLite's functions use their arguments, and what they return. */
-import { arithmeticOf, type Operand, oneOf, type Uses, type Value } from "./operands.ts"
+import { arithmeticOf, type Operand, oneOf, type Span, type Uses, type Value } from "./operands.ts"
 import type { Tokens } from "./tokens.ts"
 
 const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
@@ -10,7 +10,14 @@ const ofNumbers = wordsOf("abs avg ceil ceiling floor round sum total")
 const withScalarResult = wordsOf("count julianday strftime time timediff unixepoch")
 const returningFirst = wordsOf("first_value last_value likely nth_value unlikely")
 
-export const valueOfCall = (name: string, args: ReadonlyArray<Operand>, tokens: Tokens, uses: Uses): Value => {
+/** `result` is the span of the whole call. */
+export const valueOfCall = (
+  name: string,
+  args: ReadonlyArray<Operand>,
+  tokens: Tokens,
+  result: Span,
+  uses: Uses
+): Value => {
   if (ofText.has(name)) {
     uses.asText.push(...args)
     // The type stays unknown for JSON text, which a function such as `lower` can return as JSON text.
@@ -40,12 +47,12 @@ export const valueOfCall = (name: string, args: ReadonlyArray<Operand>, tokens: 
     case "lead":
       return oneOf(args.filter((_, at) => at !== 1))
     case "nullif":
-      uses.comparisons.push({ operands: args, isRange: false })
+      uses.comparisons.push({ operands: args, isRange: false, result })
       return oneOf(args.slice(0, 1))
     case "max":
     case "min":
-      if (args.length === 1) uses.sorted.push(...args)
-      else uses.comparisons.push({ operands: args, isRange: true })
+      if (args.length === 1) uses.sorted.push({ value: args[0]!, operand: args[0], result })
+      else uses.comparisons.push({ operands: args, isRange: true, result })
       return oneOf(args)
     case "json_group_object":
       uses.asText.push(...args.slice(0, 1))

@@ -16,6 +16,8 @@ export interface Value {
   readonly type?: ValueType | undefined
   /** The column from which the value comes. */
   readonly column?: Column | undefined
+  /** Set if the value is one of several operands: all columns whose cells it can be, whatever their types. */
+  readonly sources?: ReadonlyArray<Column> | undefined
 }
 
 /** Offsets in the statement's text. */
@@ -39,6 +41,21 @@ export interface Comparison {
   /** The first operand is compared with each of the others. `between` and `in` have more than two. */
   readonly operands: ReadonlyArray<Operand>
   readonly isRange: boolean
+  /** Set for a call that returns one of the compared operands, such as `max`: the span of that call. */
+  readonly result?: Span | undefined
+}
+
+/** A term of an ORDER BY, or the argument of the aggregate `min` or `max`. */
+export interface Sorted {
+  readonly value: Value
+  /** The text to put a call around. Undefined if a call would change the meaning there. */
+  readonly operand: Span | undefined
+  /** What the call needs in place of a term that only refers to a result column. */
+  readonly text?: string | Span | undefined
+  /** Set for the term of a compound SELECT, which allows no call: the span of all its parts. */
+  readonly compound?: Span | undefined
+  /** Set for an aggregate: the span of its call. */
+  readonly result?: Span | undefined
 }
 
 export interface Uses {
@@ -47,7 +64,7 @@ export interface Uses {
   readonly memberships: Array<{ readonly left: Operand; readonly mark: Operand }>
   readonly asText: Array<Operand>
   readonly asNumber: Array<Operand>
-  readonly sorted: Array<Value>
+  readonly sorted: Array<Sorted>
   /** The result columns that SQLite names after their text, because they have no alias. */
   readonly unnamed: Array<Span>
 }
@@ -59,8 +76,15 @@ export const isDate = ({ type }: Value): boolean => type === "date" || type === 
 export const parametersOf = ({ count = 1, parameter }: Pick<Operand, "count" | "parameter">): Array<number> =>
   parameter === undefined ? [] : Array.from({ length: count }, (_, i) => parameter + i)
 
+export const sourcesOf = ({ column, sources }: Value): ReadonlyArray<Column> => sources ?? (column ? [column] : [])
+
 /** The value of an expression that returns one of several operands, such as `coalesce`, `case` or `union`. */
-export const oneOf = (choices: ReadonlyArray<Value & Partial<Operand>>): Value => {
+export const oneOf = (choices: ReadonlyArray<Value & Partial<Operand>>): Value => ({
+  ...commonValueOf(choices),
+  sources: [...new Set(choices.flatMap(sourcesOf))]
+})
+
+const commonValueOf = (choices: ReadonlyArray<Value & Partial<Operand>>): Value => {
   const all = choices.filter(({ type }) => type !== "null")
   const { column, type } = all.find((one) => one.column !== undefined) ?? all[0] ?? {}
   const others = all.filter((one) => one.type !== type)

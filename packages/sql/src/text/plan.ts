@@ -4,6 +4,7 @@
  */
 import { type Conversion, plainValueAdvice } from "../conversions.ts"
 import type { Call } from "../rewrites.ts"
+import { type Order, ordersOf, type TextComparison, textComparisonsOf } from "./exactness.ts"
 import { type Comparison, isDate, isSqliteTime, type Operand, parametersOf, type Uses, type Value } from "./operands.ts"
 
 export interface Plan {
@@ -12,7 +13,9 @@ export interface Plan {
   /** The calls that convert operands other than parameters. */
   readonly calls: Array<Call>
   /** For each compared parameter, the value with which it is compared. */
-  readonly compared: Map<number, { readonly other: Value; readonly isRange: boolean }>
+  readonly compared: Map<number, { readonly other: Value }>
+  readonly orders: ReadonlyArray<Order>
+  readonly textComparisons: ReadonlyArray<TextComparison>
 }
 
 export const nameOf = ({ column }: Value): string => column?.name ?? "an expression"
@@ -35,6 +38,12 @@ const orderRefusal = (value: Value): string =>
 
 const convert = (plan: Plan, { end, start }: Operand, conversion: Call["conversion"], other: Value): void => {
   if (start < end) plan.calls.push({ start, end, conversion, column: nameOf(other) })
+}
+
+/** Passes a long integer literal as text, because SQLite would round it to a float if it exceeds 64 bits. */
+const keepDigits = (plan: Plan, { end, literal, start, word = "" }: Operand): void => {
+  if (literal === "integer" && /^-?\d{19,}$/.test(word))
+    plan.calls.push({ start, end, conversion: "bigint", column: "", text: `'${word}'` })
 }
 
 /** Converts computed JSON, and refuses an operand whose plain value a union column holds in another form. */
@@ -66,20 +75,30 @@ const planComparison = (plan: Plan, comparison: Comparison): void => {
     if (isRange && hasQuotes(operand)) plan.refusal ??= orderRefusal(operand)
     if (json !== undefined) planAgainstJson(plan, json, operand)
     if (operand.parameter !== undefined) {
-      for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader, isRange })
+      for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader })
     } else if (conversion === "date" || conversion === "label") {
       // `at is true` tests the value, and would become a comparison with a converted operand.
       if (operand.type !== "date" && operand.type !== "null" && operand.literal !== "boolean")
         convert(plan, operand, isSqliteTime(operand) ? "strftime" : conversion, leader)
     } else if (conversion !== undefined && operand.literal === "string") convert(plan, operand, conversion, leader)
+    else if (conversion === "bigint") keepDigits(plan, operand)
   }
 }
 
-export const planOf = ({ asNumber, asText, comparisons, sorted }: Uses): Plan => {
-  const plan: Plan = { calls: [], compared: new Map() }
+export const planOf = (uses: Uses): Plan => {
+  const { asNumber, asText, comparisons, sorted } = uses
+  const plan: Plan = {
+    calls: [],
+    compared: new Map(),
+    orders: ordersOf(uses),
+    textComparisons: textComparisonsOf(uses)
+  }
   for (const operand of asText) if (operand.type === "number") convert(plan, operand, "whole", operand)
   for (const comparison of comparisons) planComparison(plan, comparison)
-  const [date, quoted] = [asNumber.find(({ type }) => type === "date"), sorted.find(hasQuotes)]
+  const [date, quoted] = [
+    asNumber.find(({ type }) => type === "date"),
+    sorted.map(({ value }) => value).find(hasQuotes)
+  ]
   if (date !== undefined) {
     const name = nameOf(date)
     plan.refusal ??= `the date ${name} is used as a number, which would be only its year. Write unixepoch(${name}), date(${name}) or strftime('%Y', ${name})`
