@@ -192,6 +192,16 @@ describe("a value of the wrong type", () => {
     }
   })
 
+  test("is delivered by a watch as it is stored", async () => {
+    const watch = db.in(typed).watch()
+    await watch.ready
+    await db.in(older).put(1, { ...right, at: 5 })
+    const changes = watch[Symbol.asyncIterator]()
+    expect((await changes.next()).value).toMatchObject({ value: { ...right, at: 5 }, error: { field: "at" } })
+    await changes.return()
+    expect(faults).toMatchObject([{ key: [1], field: "at" }])
+  })
+
   test("is returned by Drizzle as SQL has it", async () => {
     await db.in(older).put(1, { ...fieldsBy(() => "no"), at: right.at })
     const { tickets } = tablesOf({ tickets: typed })
