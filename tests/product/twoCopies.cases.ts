@@ -51,14 +51,14 @@ test("an UnrecoverableError makes a dead letter at the first attempt", async () 
   expect(await Array.fromAsync(mails.dead())).toMatchObject([{ value: "tea", attempts: 1 }])
 })
 
-test("a row from one copy's database keeps its hidden field in the other's", async () => {
-  const users = collection("users", { key: [Number], value: z.object({ name: z.string() }) })
-  const newer = collection("users", { key: [Number], value: z.object({ name: z.string(), plan: z.string() }) })
+test("a row from one copy's database keeps its undeclared nested field in the other's", async () => {
+  const users = collection("users", { key: [Number], value: z.object({ account: z.object({}) }) })
+  const newer = collection("users", { key: [Number], value: z.object({ account: z.object({ plan: z.string() }) }) })
   await using db = await open()
   await using other = await openInSecond()
-  await db.in(newer).put(1, { name: "Ada", plan: "paid" })
+  await db.in(newer).put(1, { account: { plan: "paid" } })
   await other.in(users).put(1, await db.in(users).get(1))
-  expect(await other.in(newer).get(1)).toEqual({ name: "Ada", plan: "paid" })
+  expect(await other.in(newer).get(1)).toEqual({ account: { plan: "paid" } })
 })
 
 test("a job can send its own id through the other copy's database", async () => {

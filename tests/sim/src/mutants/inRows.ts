@@ -87,7 +87,7 @@ export const inRows: MutantsByName = {
     what: "an update by the older program erases the field that only the newer one knows",
     workload: "migrations",
     in: "rewritten",
-    from: "writtenOver(source, atKey, revealed(schema, value), details)",
+    from: "writtenOver(source, atKey, value, details)",
     to: "writtenOver(source, undefined, { ...value }, details)"
   },
   "upgrade-keeps-old-entries": {

@@ -34,19 +34,19 @@ test("each kind of put has the stored row as its base, without a read and in any
   await expect(table.put([2], given)).rejects.toThrow("plan")
 })
 
-test("only the very object of a read carries its hidden fields, and not into a nested object", async () => {
+test("the object of a read carries its hidden fields to no other row", async () => {
   await raw().put([1], tea)
   const [table, other] = [tableOf(item), tableOf(item, {}, "other")]
   const carts = tableOf(z.object({ lines: z.array(item) }), {}, "carts")
   const row = await table.get(1)
   await Promise.all([
-    table.insert([2], row),
+    table.insert([2], row, { fresh: true }),
     table.put([3], { ...row }),
     other.put([1], row),
     carts.put([1], { lines: [row] })
   ])
   const known = { name: "tea", price: 500 }
-  expect(await raw().getMany([[2], [3]])).toEqual([tea, known])
+  expect(await raw().getMany([[2], [3]])).toEqual([known, known])
   expect([await other.get(1), await carts.get(1)]).toEqual([known, { lines: [known] }])
 })
 
@@ -75,8 +75,8 @@ test.each([
   ["equal", () => ({ city: "Oslo", id: 1 }), "1"],
   ["of the same id", () => ({ id: 1, city: "Bergen" }), "1"],
   ["of another id", () => ({ id: 2, city: "Oslo" }), undefined],
-  ["new", () => ({ city: "Bergen" }), "refused"],
-  ["new and names the field", () => ({ city: "Bergen", fax: "2" }), "refused"]
+  ["rebuilt", () => ({ city: "Oslo" }), "refused"],
+  ["rebuilt and names the field", () => ({ city: "Oslo", fax: "2" }), "refused"]
 ])("the unknown field of an object or an element that is %s", async (_, change, fax) => {
   const address = z.object({ id: z.number().optional(), city: z.string() })
   const stored = { id: 1, city: "Oslo", fax: "1" }
