@@ -27,15 +27,15 @@ import { type Misfit, misfitsOf, type Path, untidyTexts } from "./misfits.ts"
  * True if the schema describes the stored part at the path. False if it describes only the input from which a transform
  * made that part.
  */
-const describes = (outline: SchemaNode, [name, ...rest]: Path): boolean => {
-  if (isConverted(outline)) return false
+const describes = (node: SchemaNode, [name, ...rest]: Path): boolean => {
+  if (isConverted(node)) return false
   // A union or a whole-object check reports an issue at its own path even if a nested part caused it, so no nested part
   // may be converted.
-  if (name === undefined) return !hasConvertedPart(outline)
-  const objects = outline.inputs.filter((option) => option.type === "object")
+  if (name === undefined) return !hasConvertedPart(node)
+  const objects = node.inputs.filter((option) => option.type === "object")
   if (objects.length === 0) {
-    const type = outline.inputs.find((option) => option.type === "map" || option.type === "set")?.type
-    return describes(elementIn(outline, type === "map" || type === "set" ? type : "array", Number(name)), rest)
+    const type = node.inputs.find((option) => option.type === "map" || option.type === "set")?.type
+    return describes(elementIn(node, type === "map" || type === "set" ? type : "array", Number(name)), rest)
   }
   const field = fieldIn(objects, String(name))
   return field !== undefined && describes(field, rest)
@@ -52,15 +52,15 @@ export const checkExported = async (
   { schema }: AnyCollection,
   { digests, isEdited, value }: FileRow
 ): Promise<void> => {
-  const outline = knownTreeOf(schema)
-  if (outline === undefined) return
-  const edited = isEdited === false ? [] : editedFieldsOf(outline, value, digests)
+  const node = knownTreeOf(schema)
+  if (node === undefined) return
+  const edited = isEdited === false ? [] : editedFieldsOf(node, value, digests)
   // A transform of the whole value can compute any field from an edited one.
-  const isByField = isFields(value) && !isConverted(outline)
+  const isByField = isFields(value) && !isConverted(node)
   const counts = (path: Path): boolean => {
     const field = fieldAt(value, path)
     if (wasMisfit(digests, field)) return edited.includes(field)
-    return describes(outline, path) || (path.length > 0 && isByField ? edited.includes(field) : edited.length > 0)
+    return describes(node, path) || (path.length > 0 && isByField ? edited.includes(field) : edited.length > 0)
   }
   const checkTexts = (misfits: Iterable<Misfit>): void => {
     for (const [path, text] of misfits) {
@@ -75,14 +75,14 @@ export const checkExported = async (
     // A transform may throw on its own output, so the error counts only if the schema describes the value or the value
     // was edited.
     if (counts([])) throw error
-    return checkTexts(await misfitsOf(outline, value))
+    return checkTexts(await misfitsOf(node, value))
   }
   if (result.issues !== undefined) {
     const issue = Array.from(result.issues).find(
       (one) => !("code" in one && one.code === "unrecognized_keys") && counts(pathOf(one))
     )
-    if (issue === undefined) return checkTexts(await misfitsOf(outline, value))
-    throw refusal(pathOf(issue), describes(outline, pathOf(issue)) ? issue.message : `${issue.message}. ${asInput}`)
+    if (issue === undefined) return checkTexts(await misfitsOf(node, value))
+    throw refusal(pathOf(issue), describes(node, pathOf(issue)) ? issue.message : `${issue.message}. ${asInput}`)
   }
   const output = result.value
   checkTexts(untidyTexts(value, output))

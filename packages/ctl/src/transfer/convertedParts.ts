@@ -25,30 +25,30 @@ const converts = ({ hasTransform, isTidied }: Form): boolean => hasTransform ===
  * True if a transform produces this part. Trimming a text or changing its case does not count, because the schema still
  * describes the result.
  */
-export const isConverted = (outline: SchemaNode): boolean => outline.inputs.some(converts)
+export const isConverted = (node: SchemaNode): boolean => node.inputs.some(converts)
 
-export const hasConvertedPart = (outline: SchemaNode, seen = new Set<SchemaNode>()): boolean => {
-  if (seen.has(outline)) return false
-  seen.add(outline)
-  return outline.inputs.some(
+export const hasConvertedPart = (node: SchemaNode, seen = new Set<SchemaNode>()): boolean => {
+  if (seen.has(node)) return false
+  seen.add(node)
+  return node.inputs.some(
     (option) => converts(option) || nodesIn(option).some((part) => seen.size > partsMax || hasConvertedPart(part, seen))
   )
 }
 
 /** True if a transform produced the field or a part of it. An undefined `name` means the whole value. */
-export const isConvertedField = (outline: SchemaNode, name: string | undefined): boolean => {
-  const part = name === undefined ? outline : fieldOf(outline, name)
-  return isConverted(outline) || (part !== undefined && hasConvertedPart(part))
+export const isConvertedField = (node: SchemaNode, name: string | undefined): boolean => {
+  const part = name === undefined ? node : fieldOf(node, name)
+  return isConverted(node) || (part !== undefined && hasConvertedPart(part))
 }
 
 /**
  * Returns the value's fields, plus the schema's fields that the value lacks. A value that is not an object counts as
  * one field with an empty name.
  */
-export const fieldsOf = (outline: SchemaNode, value: unknown): Map<string, unknown> => {
+export const fieldsOf = (node: SchemaNode, value: unknown): Map<string, unknown> => {
   if (!isFields(value)) return new Map([["", value]])
   const fields = new Map(Object.entries(value))
-  const [first, ...others] = variantsOf(outline, value)
+  const [first, ...others] = variantsOf(node, value)
   for (const name of first?.fields.keys() ?? []) {
     if (!fields.has(name) && others.every((other) => other.fields.has(name))) fields.set(name, undefined)
   }
@@ -63,14 +63,10 @@ export const digestOfJson = (json: unknown): string =>
 
 export const digestOf = (part: unknown): string => digestOfJson(toTagged(part))
 
-export const digestsOf = (
-  outline: SchemaNode,
-  value: unknown,
-  misfits: ReadonlyArray<string>
-): Record<string, string> =>
+export const digestsOf = (node: SchemaNode, value: unknown, misfits: ReadonlyArray<string>): Record<string, string> =>
   Object.fromEntries(
-    [...fieldsOf(outline, value)]
-      .filter(([name]) => !isFields(value) || misfits.includes(name) || isConvertedField(outline, name))
+    [...fieldsOf(node, value)]
+      .filter(([name]) => !isFields(value) || misfits.includes(name) || isConvertedField(node, name))
       .map(([name, part]) => [name, digestOf(part) + (misfits.includes(name) ? misfitMark : "")])
   )
 
@@ -81,12 +77,12 @@ export const wasMisfit = (digests: unknown, name: string): boolean =>
   isFields(digests) && String(digests[name]).endsWith(misfitMark)
 
 /** Returns the fields that differ from their digests. Returns an empty list if the row has no digests. */
-export const editedFieldsOf = (outline: SchemaNode, value: unknown, digests: unknown): ReadonlyArray<string> => {
+export const editedFieldsOf = (node: SchemaNode, value: unknown, digests: unknown): ReadonlyArray<string> => {
   if (!isFields(digests)) return []
-  const fields = fieldsOf(outline, value)
+  const fields = fieldsOf(node, value)
   return [...new Set([...Object.keys(digests), ...fields.keys()])].filter((name) =>
     Object.hasOwn(digests, name)
       ? !wasExportedAs(digests, name, fields.get(name))
-      : fields.get(name) !== undefined && isConvertedField(outline, name)
+      : fields.get(name) !== undefined && isConvertedField(node, name)
   )
 }

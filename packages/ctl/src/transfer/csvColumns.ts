@@ -7,14 +7,14 @@ import { anything, exactFormOf, pathOf, type Schema, type SchemaNode, shown, tre
 import { isConverted } from "./convertedParts.ts"
 import { fieldOfColumn, isExportHeader, keyColumnsOf, notesInHeader, own, unguarded } from "./csvText.ts"
 import { BadInput, checkKeyFields, type Destination, missingCollection, missingKey } from "./FileRow.ts"
-import { allows, fieldOf, outlineIn, typeIn } from "./fieldTypes.ts"
+import { allows, fieldOf, treeIn, typeIn } from "./fieldTypes.ts"
 import type { CellType, ImportOptions } from "./options.ts"
 
 export interface ValueColumn {
   readonly at: number
   /** Undefined if the column holds the whole value. */
   readonly field: string | undefined
-  readonly outline: SchemaNode
+  readonly node: SchemaNode
   /** Undefined if the type is unknown. An unknown type is an error only if a cell of the column has text. */
   readonly type: CellType | undefined
   /** The type was given with `--type`. */
@@ -53,7 +53,7 @@ export const columnsOf = async (
 ): Promise<Columns> => {
   const { definition } = to
   if (to.keyTypes === undefined) throw missingCollection(to.name)
-  const outline = outlineIn(definition)
+  const node = treeIn(definition)
   const textOf = header.some((cell) => cell.trim() === own.version) ? unguarded : (cell: string) => cell
   const texts = header.map((cell) => textOf(cell).trim())
   // In an export of release 0.14, the column has its plain name, and any other name is that of a field.
@@ -62,10 +62,10 @@ export const columnsOf = async (
   const written = texts.map((name, at) => (at === notesAt ? own.export : name))
   const hasTypes = written.includes(own.export)
   const spelled = (name: string): string => {
-    const field = keepsCase ? name : inSchemasCase(name, outline)
+    const field = keepsCase ? name : inSchemasCase(name, node)
     // An export can have a computed or unknown field that differs from other fields only in case.
     const hasTwin =
-      hasTypes && field !== name && written.some((one) => one !== name && inSchemasCase(one, outline) === field)
+      hasTypes && field !== name && written.some((one) => one !== name && inSchemasCase(one, node) === field)
     return hasTwin ? name : field
   }
   const all = written.map(spelled)
@@ -84,31 +84,31 @@ export const columnsOf = async (
     const keyType = keyTypes[keyNames.indexOf(name)]
     if (name === "" || name === own.version || name === own.expires || name === own.empty || name === own.export)
       return []
-    const part = field !== undefined ? fieldOf(outline, field) : name === own.value ? outline : undefined
+    const part = field !== undefined ? fieldOf(node, field) : name === own.value ? node : undefined
     if (part === undefined && keyType !== undefined) return []
     const isUnknown = part === undefined && !types.has(name)
     if (part === undefined && (field === undefined || (isUnknown && !hasTypes))) {
       if (ignoreUnknown) return []
-      throw unknownColumn(name, outline)
+      throw unknownColumn(name, node)
     }
     const known = part ?? anything
     const keyFieldType = keyType ?? keyTypes[definition?.keyFields?.indexOf(name) ?? -1]
     const type = types.get(name) ?? typeIn(known) ?? keyFieldType ?? types.get("*")
-    const isIgnored = type === undefined && ignoreUnknown && field !== undefined && isUnlisted(outline, field)
+    const isIgnored = type === undefined && ignoreUnknown && field !== undefined && isUnlisted(node, field)
     if (isIgnored && !hasTypes) return []
     const isGenerated = definition?.generate !== undefined && definition.keyFields?.at(-1) === field
     const isOptional =
       isGenerated ||
       allows(known, undefined) ||
-      (field !== undefined && (mayLack(outline, field) || required?.has(field) === false))
+      (field !== undefined && (mayLack(node, field) || required?.has(field) === false))
     return [
       {
         at,
         field,
-        outline: known,
+        node: known,
         type,
         isStated: types.has(name) || typeIn(known) === undefined,
-        isTransformed: isConverted(outline) || (isConverted(known) && !keepsType(definition?.schema, field)),
+        isTransformed: isConverted(node) || (isConverted(known) && !keepsType(definition?.schema, field)),
         isUnknown: isUnknown || isIgnored,
         empty: isOptional ? undefined : allows(known, null) ? null : type === "string" ? "" : undefined,
         marked: allows(known, null) || (isAnything(known) && !isGenerated) ? null : isOptional ? undefined : "refused"
@@ -134,30 +134,30 @@ export const columnsOf = async (
   return { names, notes, textOf, values, key: undefined }
 }
 
-export const fieldsIn = (outline: SchemaNode): ReadonlyArray<string> => [
-  ...new Set(outline.inputs.flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
+export const fieldsIn = (node: SchemaNode): ReadonlyArray<string> => [
+  ...new Set(node.inputs.flatMap((option) => (option.type === "object" ? [...option.fields.keys()] : [])))
 ]
 
 /**
  * Returns the schema's spelling of a column name, so `Email` becomes `email`. The name is kept if the schema accepts it
  * as it is, or if several fields match.
  */
-const inSchemasCase = (name: string, outline: SchemaNode): string => {
-  if (fieldOf(outline, name) !== undefined) return name
-  const [field = name, other] = fieldsIn(outline).filter((one) => one.toLowerCase() === name.toLowerCase())
+const inSchemasCase = (name: string, node: SchemaNode): string => {
+  if (fieldOf(node, name) !== undefined) return name
+  const [field = name, other] = fieldsIn(node).filter((one) => one.toLowerCase() === name.toLowerCase())
   return other === undefined ? field : name
 }
 
 /** True if a valid value can lack the field, as with a record or a union in which only some variants have it. */
-const mayLack = (outline: SchemaNode, field: string): boolean =>
-  outline.inputs.some((option) => option.type === "object" && !option.fields.has(field))
+const mayLack = (node: SchemaNode, field: string): boolean =>
+  node.inputs.some((option) => option.type === "object" && !option.fields.has(field))
 
-const isAnything = (outline: SchemaNode): boolean => outline.inputs.some(({ type }) => type === "unknown")
+const isAnything = (node: SchemaNode): boolean => node.inputs.some(({ type }) => type === "unknown")
 
-const isUnlisted = (outline: SchemaNode, field: string): boolean => !fieldsIn(outline).includes(field)
+const isUnlisted = (node: SchemaNode, field: string): boolean => !fieldsIn(node).includes(field)
 
-const unknownColumn = (name: string, outline: SchemaNode): BadInput => {
-  const fields = fieldsIn(outline)
+const unknownColumn = (name: string, node: SchemaNode): BadInput => {
+  const fields = fieldsIn(node)
   const known = fields.length === 0 ? "" : `; the schema has ${fields.join(", ")}`
   return new BadInput(
     `the column ${shown(name)} is unknown${known}. The first row must name the columns. Rename the column, or add --ignore-unknown`
@@ -172,8 +172,8 @@ const keepsType = (schema: Schema | undefined, field: string | undefined): boole
 }
 
 /**
- * Finds the required fields by validating an empty object, because the outlines of arktype and Effect do not show which
- * fields are optional.
+ * Finds the required fields by validating an empty object, because arktype and Effect mark a field as optional, and not
+ * its node.
  */
 const requiredFieldsOf = async (schema: Schema): Promise<ReadonlySet<unknown> | undefined> => {
   const { vendor, validate } = schema["~standard"]

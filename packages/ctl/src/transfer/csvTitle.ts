@@ -10,7 +10,7 @@ import { columnsOf, fieldsIn } from "./csvColumns.ts"
 import { type CsvRecord, csvRecords } from "./csvRecords.ts"
 import { keyColumnsOf, own } from "./csvText.ts"
 import { BadInput, type Destination } from "./FileRow.ts"
-import { outlineIn } from "./fieldTypes.ts"
+import { treeIn } from "./fieldTypes.ts"
 import type { ImportOptions } from "./options.ts"
 import type { RereadableInput } from "./RereadableInput.ts"
 import { rowReaderOf } from "./readCsv.ts"
@@ -46,7 +46,7 @@ const namesIn = (cells: ReadonlyArray<string>): ReadonlyArray<string> =>
 const expectedNames = (to: Destination, options: ImportOptions) => {
   const keys = namesIn(options.keyFields ?? to.definition?.keyFields ?? keyColumnsOf(to.keyTypes?.length ?? 1))
   const typed = [...options.types.keys()].filter((name) => name !== "*")
-  const expected = new Set(namesIn([...keys, ...typed, ...fieldsIn(outlineIn(to.definition)), ...Object.values(own)]))
+  const expected = new Set(namesIn([...keys, ...typed, ...fieldsIn(treeIn(to.definition)), ...Object.values(own)]))
   return { keys, countIn: (names: ReadonlyArray<string>) => names.filter((name) => expected.has(name)).length }
 }
 

@@ -25,7 +25,7 @@ import {
 } from "@reefkv/database"
 import { digestsOf, fieldAt, hasConvertedPart } from "./convertedParts.ts"
 import { BadInput } from "./FileRow.ts"
-import { outlineIn } from "./fieldTypes.ts"
+import { treeIn } from "./fieldTypes.ts"
 import { loadDefinition } from "./loadDefinition.ts"
 import { misfitsOf } from "./misfits.ts"
 import type { ExportOptions, RowStore } from "./options.ts"
@@ -46,8 +46,8 @@ const pagesOf = async function* (
   unstored: UnstoredValues
 ): AsyncGenerator<ReadonlyArray<ExportedRow>> {
   const size = new PageSize(pageRowsMax)
-  const outline = outlineIn(definition)
-  const hasDigests = hasConvertedPart(outline)
+  const node = treeIn(definition)
+  const hasDigests = hasConvertedPart(node)
   const prefix = rowsOf(name)
   for (let range: Range | undefined = tuplesWith(prefix); range !== undefined;) {
     const { rest, rows } = await readPage(snapshot, range, size)
@@ -62,8 +62,8 @@ const pagesOf = async function* (
             ? decodeValue(row.encoded)
             : await valueWithTimes(definition, row, stored, { unstored }, { mayRecord: false })
         const misfits =
-          definition === undefined ? [] : (await misfitsOf(outline, value)).map(([path]) => fieldAt(value, path))
-        const digests = hasDigests || misfits.length > 0 ? digestsOf(outline, value, misfits) : undefined
+          definition === undefined ? [] : (await misfitsOf(node, value)).map(([path]) => fieldAt(value, path))
+        const digests = hasDigests || misfits.length > 0 ? digestsOf(node, value, misfits) : undefined
         page.push({
           key,
           value,

@@ -21,21 +21,21 @@ import type { CellType } from "./options.ts"
 import { LongInteger, timeOf } from "./scalars.ts"
 import { fromTagged, isTag, mapFields } from "./taggedJson.ts"
 
-export const outlineIn = (definition: AnyCollection | undefined): SchemaNode =>
+export const treeIn = (definition: AnyCollection | undefined): SchemaNode =>
   (definition && knownTreeOf(definition.schema)) ?? anything
 
 /**
- * Returns the outline of a field. Returns undefined if the schema has a closed list of fields that does not include
+ * Returns the node of a field. Returns undefined if the schema has a closed list of fields that does not include
  * `name`.
  */
-export const fieldOf = (outline: SchemaNode, name: string): SchemaNode | undefined => {
-  const objects = outline.inputs.filter((option) => option.type === "object")
+export const fieldOf = (node: SchemaNode, name: string): SchemaNode | undefined => {
+  const objects = node.inputs.filter((option) => option.type === "object")
   const isOpen = objects.length === 0 || objects.some(({ isLoose }) => isLoose)
   return fieldIn(objects, name) ?? (isOpen ? anything : undefined)
 }
 
-export const allows = (outline: SchemaNode, value: null | undefined): boolean =>
-  outline.inputs.some((option) => option.isLiteral && option.literal === value)
+export const allows = (node: SchemaNode, value: null | undefined): boolean =>
+  node.inputs.some((option) => option.isLiteral && option.literal === value)
 
 const typeOf = (input: Form): CellType | "unknown" => {
   const { type } = input
@@ -43,19 +43,19 @@ const typeOf = (input: Form): CellType | "unknown" => {
   return isAny(input) || isSimple(input) ? "unknown" : "json"
 }
 
-/** Returns the types that the outline allows, ignoring null and undefined. */
+/** Returns the types that the node allows, ignoring null and undefined. */
 export const typesOf = memoized(
-  (outline: SchemaNode): ReadonlyArray<CellType | "unknown"> => [
-    ...new Set(outline.inputs.filter(({ type }) => type !== "null" && type !== "undefined").map(typeOf))
+  (node: SchemaNode): ReadonlyArray<CellType | "unknown"> => [
+    ...new Set(node.inputs.filter(({ type }) => type !== "null" && type !== "undefined").map(typeOf))
   ]
 )
 
 /**
- * Returns the cell type for an outline, or undefined if it is ambiguous. A union of numbers, booleans and containers is
+ * Returns the cell type for a node, or undefined if it is ambiguous. A union of numbers, booleans and containers is
  * read as JSON, which tells them apart. A union of text and any other type is ambiguous.
  */
-export const typeIn = (outline: SchemaNode): CellType | undefined => {
-  const [first, ...others] = typesOf(outline)
+export const typeIn = (node: SchemaNode): CellType | undefined => {
+  const [first, ...others] = typesOf(node)
   if (first === "unknown" || others.includes("unknown")) return undefined
   return others.length === 0 ? first : first === "string" || others.includes("string") ? undefined : "json"
 }
@@ -72,13 +72,13 @@ export interface JsonStyle {
 /** Converts JSON from other programs to the dates, bigints, sets and maps that the schema expects. */
 export const typedJson = (
   json: unknown,
-  outline: SchemaNode,
+  node: SchemaNode,
   style: JsonStyle,
   path: ReadonlyArray<unknown> = []
 ): unknown => {
-  const types = typesOf(outline)
+  const types = typesOf(node)
   const only = types.length === 1 ? types[0] : undefined
-  const has = (type: Form["type"]) => outline.inputs.some((option) => option.type === type)
+  const has = (type: Form["type"]) => node.inputs.some((option) => option.type === type)
   try {
     if (json instanceof LongInteger) return types.includes("bigint") ? BigInt(json.digits) : json.toNumber()
     if (only === "date" && typeof json === "string") return timeOf(json, style.timeZone)
@@ -93,14 +93,14 @@ export const typedJson = (
   }
   if (Array.isArray(json)) {
     const type = has("set") && !has("array") ? "set" : "array"
-    const parts = json.map((part, i) => typedJson(part, elementIn(outline, type, i), style, [...path, i]))
+    const parts = json.map((part, i) => typedJson(part, elementIn(node, type, i), style, [...path, i]))
     return type === "set" ? new Set(parts) : parts
   }
   if (!isFields(json)) return json
   const isMap = has("map") && !has("object")
-  const variants = variantsOf(outline, json)
+  const variants = variantsOf(node, json)
   const fields = mapFields(json, (part, name) =>
-    typedJson(part, (isMap ? elementIn(outline, "map") : fieldIn(variants, name)) ?? anything, style, [...path, name])
+    typedJson(part, (isMap ? elementIn(node, "map") : fieldIn(variants, name)) ?? anything, style, [...path, name])
   )
   return isMap ? new Map(Object.entries(fields)) : fields
 }

@@ -5,7 +5,7 @@
 
 import { type KeyPart, shown } from "@reefkv/database"
 import { BadInput, checkKeyFields, type Destination, type FileRow, missingKey, placeholder } from "./FileRow.ts"
-import { fieldOf, outlineIn, typedJson } from "./fieldTypes.ts"
+import { fieldOf, treeIn, typedJson } from "./fieldTypes.ts"
 import { fromMongo } from "./mongoJson.ts"
 import type { ImportOptions } from "./options.ts"
 import { withEditState } from "./rowDigest.ts"
@@ -44,22 +44,22 @@ const exportedRow = (json: Record<string, unknown>, { ignoreUnknown }: ImportOpt
 
 const plainRow = (json: Record<string, unknown>, to: Destination, options: ImportOptions): FileRow => {
   const { ignoreUnknown, keyFields, timeZone } = options
-  const outline = outlineIn(to.definition)
+  const node = treeIn(to.definition)
   // Other unknown fields stay in the value, where unknownFields.ts finds them.
-  const isKept = (name: string) => fieldOf(outline, name) !== undefined || !(ignoreUnknown || keyFields?.includes(name))
+  const isKept = (name: string) => fieldOf(node, name) !== undefined || !(ignoreUnknown || keyFields?.includes(name))
   const value = Object.fromEntries(Object.entries(json).filter(([name]) => isKept(name)))
   const row = { expiresMs: Number.POSITIVE_INFINITY, version: undefined }
   const style = { hasTags: false, timeZone }
   if (keyFields === undefined) {
     if (to.definition?.keyFields === undefined) throw missingKey()
-    return { ...row, key: undefined, value: typedJson(value, outline, style) }
+    return { ...row, key: undefined, value: typedJson(value, node, style) }
   }
   const types = checkKeyFields(to, keyFields)
   const key = keyFields.map((name, i) => {
     if (Object.hasOwn(json, name)) return keyPartOf(json[name], types[i])
     throw new BadInput(`the key's field ${shown(name)} is missing`)
   })
-  return { ...row, key, value: typedJson(value, outline, style) }
+  return { ...row, key, value: typedJson(value, node, style) }
 }
 
 /**

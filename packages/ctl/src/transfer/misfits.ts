@@ -30,22 +30,22 @@ export function* untidyTexts(given: unknown, output: unknown, path: Path = []): 
   }
 }
 
-const childrenOf = (outline: SchemaNode, value: unknown): Array<readonly [string, SchemaNode | undefined, unknown]> => {
-  if (Array.isArray(value)) return value.map((child, at) => [String(at), elementIn(outline, "array", at), child])
+const childrenOf = (node: SchemaNode, value: unknown): Array<readonly [string, SchemaNode | undefined, unknown]> => {
+  if (Array.isArray(value)) return value.map((child, at) => [String(at), elementIn(node, "array", at), child])
   if (!isFields(value)) return []
-  const variants = variantsOf(outline, value)
-  return Array.from(fieldsOf(outline, value), ([name, child]) => [name, fieldIn(variants, name), child])
+  const variants = variantsOf(node, value)
+  return Array.from(fieldsOf(node, value), ([name, child]) => [name, fieldIn(variants, name), child])
 }
 
 /**
  * Validates one part with its own schema. Only zod and valibot can validate a part alone; in the other libraries, a
  * trimmed text counts as converted.
  */
-const misfitsInRun = async (outline: SchemaNode, value: unknown, path: Path): Promise<Array<Misfit>> => {
+const misfitsInRun = async (node: SchemaNode, value: unknown, path: Path): Promise<Array<Misfit>> => {
   let found: Array<Misfit> = []
-  if (value === undefined && allows(outline, undefined)) return []
+  if (value === undefined && allows(node, undefined)) return []
   // Several variants of a union can have the field, and one that fits is enough.
-  for (const schema of new Set(outline.inputs.map((input) => input.schema))) {
+  for (const schema of new Set(node.inputs.map((input) => input.schema))) {
     if (schema === undefined) return []
     try {
       const result = await schema["~standard"].validate(copyOf(value))
@@ -59,18 +59,18 @@ const misfitsInRun = async (outline: SchemaNode, value: unknown, path: Path): Pr
   return found
 }
 
-const isPlain = memoized((outline: SchemaNode) => !hasConvertedPart(outline))
+const isPlain = memoized((node: SchemaNode) => !hasConvertedPart(node))
 
-export const misfitsOf = async (outline: SchemaNode, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
-  if (isConverted(outline)) return []
-  if (isPlain(outline)) {
-    const whole = await misfitsInRun(outline, value, path)
+export const misfitsOf = async (node: SchemaNode, value: unknown, path: Path = []): Promise<Array<Misfit>> => {
+  if (isConverted(node)) return []
+  if (isPlain(node)) {
+    const whole = await misfitsInRun(node, value, path)
     // One validation of the whole value is enough for most rows. If it fails, check each field, because the caller
     // needs to know which fields do not fit.
     if (whole.length === 0 || path.length > 0 || !isFields(value)) return whole
   }
   const found: Array<Array<Misfit>> = []
-  for (const [name, part, child] of childrenOf(outline, value)) {
+  for (const [name, part, child] of childrenOf(node, value)) {
     if (part !== undefined) found.push(await misfitsOf(part, child, [...path, name]))
   }
   return found.flat()

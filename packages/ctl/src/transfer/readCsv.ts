@@ -164,7 +164,7 @@ const rowOf = (
   }
   const { decimal, timeZone } = options
   const style = { decimal, mayGroupByPoints: record.delimiter !== ",", marks }
-  const converted = (given: string, type: CellType, outline: SchemaNode): unknown => {
+  const converted = (given: string, type: CellType, node: SchemaNode): unknown => {
     const text = type === "string" ? given : given.trim()
     switch (type) {
       case "string":
@@ -180,7 +180,7 @@ const rowOf = (
       case "bytes":
         return bytesOf(text)
       case "json":
-        return typedJson(parseJson(text), outline, { hasTags: true, timeZone })
+        return typedJson(parseJson(text), node, { hasTags: true, timeZone })
     }
   }
   const inColumn = <A>(at: number, read: (text: string) => A): A => cellOf(record, columns, at, read)
@@ -205,7 +205,7 @@ const rowOf = (
   const isOtherForm = version !== undefined && version !== (to.definition?.migrations.length ?? version)
   const partOf = (column: ValueColumn): ReadonlyArray<unknown> =>
     inColumn(column.at, (text) => {
-      const { at, empty, field, isStated, isTransformed, isUnknown, marked, outline } = column
+      const { at, empty, field, isStated, isTransformed, isUnknown, marked, node } = column
       const exported = exportedType(at)
       const type = exported ?? column.type
       if (type === "string" && !isUnknown && (isEmptyText(at) || isUnmarkedText(column))) return [""]
@@ -215,7 +215,7 @@ const rowOf = (
         if (version !== undefined && wasExportedAs(digests, field ?? "", undefined)) return []
         // An export lists its empty strings in `$empty`. So in an exported row, an empty cell in a column without a
         // schema means that the field is absent.
-        return empty === undefined || (version !== undefined && outline === anything) ? [] : [empty]
+        return empty === undefined || (version !== undefined && node === anything) ? [] : [empty]
       }
       if (exported === "bytes" && Array.isArray(buffers) && buffers.includes(field ?? ""))
         return [Buffer.from(bytesOf(text.trim()))]
@@ -233,7 +233,7 @@ const rowOf = (
           `its type is not known${to.definition ? " from the schema" : " without --definition"}. ${state}`
         )
       }
-      if (version === undefined) return [converted(text, type, outline)]
+      if (version === undefined) return [converted(text, type, node)]
       if (isOtherForm && !isStated) {
         throw new BadInput(
           `the row has version ${version}, and the definition only has the field types of its current version. Export the collection with --definition`

@@ -2,7 +2,7 @@
  * Keeps an import from losing data: a row of new input is refused if the schema would drop one of its fields, at any
  * depth. Exported rows need no check, because they are stored with all their fields.
  *
- * The outline decides most rows. Where it cannot, as in a union without a tag or with a schema of an unknown library,
+ * The tree decides most rows. Where it cannot, as in a union without a tag or with a schema of an unknown library,
  * the schema runs on a copy of the value, and the output is compared with the input. What a transform hides from
  * that comparison is found by lostBeforeTransform.ts.
  */
@@ -37,10 +37,10 @@ const knownIn = (variants: Variants, name: string): SchemaNode | undefined =>
   fieldIn(variants, name) ?? (variants.some(({ isLoose }) => isLoose) ? anything : undefined)
 
 /** Returns the first part of `given` that `output` lacks. Skips the input of transforms, which may rename fields. */
-const lostIn = (outline: SchemaNode, given: unknown, output: unknown, path: Path): Path | undefined => {
-  if (isConverted(outline)) return undefined
+const lostIn = (node: SchemaNode, given: unknown, output: unknown, path: Path): Path | undefined => {
+  if (isConverted(node)) return undefined
   if (isFields(given) && isFields(output)) {
-    const variants = variantsOf(outline, given)
+    const variants = variantsOf(node, given)
     for (const [name, part] of Object.entries(given)) {
       if (part !== undefined && !Object.hasOwn(output, name)) return [...path, name]
       const lost = lostIn(fieldIn(variants, name) ?? anything, part, output[name], [...path, name])
@@ -53,7 +53,7 @@ const lostIn = (outline: SchemaNode, given: unknown, output: unknown, path: Path
   for (const [at, part] of elementsOf(given).entries()) {
     // A set or a map may have merged equal elements.
     if (at >= kept.length) return type === "array" ? [...path, at] : undefined
-    const lost = lostIn(elementIn(outline, type, at), part, kept[at], [...path, at])
+    const lost = lostIn(elementIn(node, type, at), part, kept[at], [...path, at])
     if (lost !== undefined) return lost
   }
   return undefined
@@ -61,7 +61,7 @@ const lostIn = (outline: SchemaNode, given: unknown, output: unknown, path: Path
 
 export class UnknownFields {
   private readonly schema: AnyCollection["schema"]
-  private readonly outline: SchemaNode | undefined
+  private readonly node: SchemaNode | undefined
   private readonly ignoreUnknown: boolean
   /** The fields of `--key-fields`. They are not lost, because the key holds them. */
   private readonly keyFields: ReadonlyArray<string>
@@ -74,7 +74,7 @@ export class UnknownFields {
     const field = generate && definition.keyFields?.at(-1)
     this.generated = field === undefined ? undefined : { field, sample: generate === "serial" ? 1 : sampleUuid }
     this.schema = schema
-    this.outline = isUnchecked(schema) ? anything : knownTreeOf(schema)
+    this.node = isUnchecked(schema) ? anything : knownTreeOf(schema)
     this.ignoreUnknown = ignoreUnknown
     this.keyFields = keyFields
   }
@@ -85,38 +85,38 @@ export class UnknownFields {
    */
   check(value: unknown): Promise<void> | undefined {
     this.path.length = 0
-    this.isUndecided = this.outline === undefined
-    if (this.outline !== undefined) this.visit(this.outline, value)
+    this.isUndecided = this.node === undefined
+    if (this.node !== undefined) this.visit(this.node, value)
     return this.isUndecided && !this.ignoreUnknown ? this.compare(value) : undefined
   }
 
-  private visit(outline: SchemaNode, value: unknown): void {
-    if (typeof value !== "object" || value === null || outline === anything) return
+  private visit(node: SchemaNode, value: unknown): void {
+    if (typeof value !== "object" || value === null || node === anything) return
     // A preprocessing function may need the unknown fields, for example to rename them.
-    if (this.ignoreUnknown && outline.inputs.some(({ isPreprocessed }) => isPreprocessed)) return
-    if (isFields(value)) this.visitFields(outline, value)
-    else this.visitElements(outline, value)
+    if (this.ignoreUnknown && node.inputs.some(({ isPreprocessed }) => isPreprocessed)) return
+    if (isFields(value)) this.visitFields(node, value)
+    else this.visitElements(node, value)
   }
 
-  private visitElements(outline: SchemaNode, value: object): void {
+  private visitElements(node: SchemaNode, value: object): void {
     const type = elementTypeOf(value)
     if (type === undefined) return
     const elements = elementsOf(value)
     // Some libraries drop the elements beyond the end of a tuple.
-    this.isUndecided ||= outline.inputs.some((one) => one.items.length > 0 && one.items.length < elements.length)
+    this.isUndecided ||= node.inputs.some((one) => one.items.length > 0 && one.items.length < elements.length)
     for (const [at, part] of elements.entries()) {
       if (typeof part !== "object") continue
       this.path.push(at)
-      this.visit(elementIn(outline, type, at), part)
+      this.visit(elementIn(node, type, at), part)
       this.path.pop()
     }
   }
 
-  private visitFields(outline: SchemaNode, value: Fields): void {
-    const variants = variantsOf(outline, value)
+  private visitFields(node: SchemaNode, value: Fields): void {
+    const variants = variantsOf(node, value)
     // Without a variant, the schema keeps the whole object or refuses it.
     if (variants.length === 0) return
-    if (outline.inputs.some(({ type }) => type === "unknown")) {
+    if (node.inputs.some(({ type }) => type === "unknown")) {
       this.isUndecided = true
       return
     }
@@ -127,14 +127,14 @@ export class UnknownFields {
       if (known !== undefined) this.visit(known, value[name])
       else if (this.ignoreUnknown || this.isKey(this.path)) delete value[name]
       else if (value[name] !== undefined) {
-        const isOfOther = outline.inputs.some((one) => one.type === "object" && one.fields.has(name))
+        const isOfOther = node.inputs.some((one) => one.type === "object" && one.fields.has(name))
         throw refusal(isOfOther ? "this variant of the union has no field" : "the schema has no field", this.path)
       }
       this.path.pop()
     }
     // Even a record drops a field named `__proto__`.
     this.isUndecided ||= variants.length > 1 || names.includes("__proto__")
-    if (variants.length > 1 && !this.ignoreUnknown && !outline.inputs.some(({ isSide }) => isSide))
+    if (variants.length > 1 && !this.ignoreUnknown && !node.inputs.some(({ isSide }) => isSide))
       this.checkOneVariant(variants, names)
   }
 
@@ -166,10 +166,10 @@ export class UnknownFields {
     const given = isFields(value)
       ? Object.fromEntries(Object.entries(value).filter(([name]) => !this.isKey([name])))
       : value
-    const lost = lostIn(this.outline ?? anything, given, result.value, [])
+    const lost = lostIn(this.node ?? anything, given, result.value, [])
     if (lost !== undefined) throw refusal("the schema would drop", lost)
-    if (this.outline === undefined || !hasConvertedPart(this.outline)) return
-    for await (const path of lostBeforeTransform(this.outline, input, [])) {
+    if (this.node === undefined || !hasConvertedPart(this.node)) return
+    for await (const path of lostBeforeTransform(this.node, input, [])) {
       if (!this.isKey(path) && !this.isSample(value, path)) throw refusal("the schema would drop", path)
     }
   }

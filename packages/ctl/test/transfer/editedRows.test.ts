@@ -4,7 +4,7 @@ import { parse } from "csv-parse/sync"
 import { stringify } from "csv-stringify/sync"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
 import { editedFieldsOf } from "../../src/transfer/convertedParts.ts"
-import { outlineIn } from "../../src/transfer/fieldTypes.ts"
+import { treeIn } from "../../src/transfer/fieldTypes.ts"
 import { fromTagged } from "../../src/transfer/taggedJson.ts"
 import { anyProducts, keyedProducts, newStock, oldStock, products } from "./definitions.ts"
 import { definition, openFiles } from "./files.ts"
@@ -137,5 +137,5 @@ test("to a reader that knows only the digests of fields, the row's digest is an 
     ["size", "$row"],
     ["$row", "key", "version", "shape"]
   ])
-  expect(editedFieldsOf(outlineIn(products), fromTagged(value), digests)).toEqual([])
+  expect(editedFieldsOf(treeIn(products), fromTagged(value), digests)).toEqual([])
 })
