@@ -15,7 +15,8 @@ export const lives = [
   { seed: 10, origin: "fcf6233d/aged-killed", episodes: ["closeOwner"] },
   { seed: 11, origin: "8ea99af8/aged-killed", episodes: ["killOwner"] },
   { seed: 14, origin: "644d2310/aged-killed", episodes: ["restart"] },
-  { seed: 15, origin: "7633188e/aged-killed", episodes: ["killOwner"] }
+  { seed: 15, origin: "7633188e/aged-killed", episodes: ["killOwner"] },
+  { seed: 16, origin: "d6b86d60/aged-killed", episodes: ["closeOwner"] }
 ]
 
 /** The number of the newest lives that CI plays. The hunt plays the others. */

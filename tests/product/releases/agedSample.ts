@@ -5,12 +5,14 @@
 const renameMail = ({ mail, ...rest }) => ({ ...rest, email: mail })
 const renameTo = ({ to }) => ({ recipient: to })
 
-export const agedDefinitions = ({ collection, queue, unchecked }) => {
+/** From 0.14 on, a migration must name the unique fields that it keeps. Earlier releases take only a function. */
+export const agedDefinitions = ({ collection, queue, unchecked }, hasKeeps = false) => {
+  const migrations = [hasKeeps ? { up: renameMail, keeps: ["login"] } : renameMail]
   const key = [Number]
   const index = ["joined", ["team", "joined"]]
   return {
     oldPeople: collection("people", { key, value: unchecked(), unique: ["login"], index }),
-    people: collection("people", { key, value: unchecked(), unique: ["login"], index, migrations: [renameMail] }),
+    people: collection("people", { key, value: unchecked(), unique: ["login"], index, migrations }),
     oldLetters: queue("letters", { value: unchecked() }),
     letters: queue("letters", { value: unchecked(), migrations: [renameTo] })
   }
@@ -25,8 +27,8 @@ export const people = Array.from({ length: 10 }, (_, i) => ({
 }))
 
 /** Leaves a consumer with a job that never ends. The caller ends the process or closes the database. */
-export const writeAged = async (db, reefkv) => {
-  const defined = agedDefinitions(reefkv)
+export const writeAged = async (db, reefkv, hasKeeps: boolean) => {
+  const defined = agedDefinitions(reefkv, hasKeeps)
   for (const [i, person] of people.entries()) {
     const { email, ...rest } = person
     if (i < people.length / 2) await db.in(defined.oldPeople).put([i], { ...rest, mail: email })

@@ -17,7 +17,8 @@ export const releases = {
   "0.10": "fcf6233d",
   "0.11": "8ea99af8",
   "0.12": "644d2310",
-  "0.13": "7633188e"
+  "0.13": "7633188e",
+  "0.14": "d6b86d60"
 }
 
 /** Names like `306224a8/embedded-closed`. */
@@ -42,7 +43,15 @@ export const unpack = async (archive: string) => {
 /** In the form of the sample's pairs. */
 export const pairsIn = async (reader) => (await reader.scan().toArray()).map((pair) => pair.map(hex))
 
-const withoutDigests = Object.values(releases).slice(0, 6)
+const commits = Object.values(releases)
+
+/** True if this release or a later one has written the archive. */
+export const isFrom = (version: keyof typeof releases, archive: string): boolean =>
+  commits.slice(commits.indexOf(releases[version])).some((commit) => archive.startsWith(commit))
+
+/** True if the newest release or one of these has written the archive. */
+export const isOfNewestOr = (archive: string, ...versions: ReadonlyArray<keyof typeof releases>): boolean =>
+  [commits.at(-1), ...versions.map((version) => releases[version])].some((commit) => archive.startsWith(commit))
 
 /** From 0.7 on, SQLite files have digests, and a mark that says whether they need their journal. */
-export const hasDigests = (archive: string): boolean => !withoutDigests.some((commit) => archive.startsWith(commit))
+export const hasDigests = (archive: string): boolean => isFrom("0.7", archive)

@@ -18,7 +18,7 @@ export const writeChecked = async (open, load, Effect, directory: string) => {
     [
       "engine-sqlite/src/index.ts",
       "engine/src/index.ts",
-      "engine/src/internal/index.ts",
+      "engine/src/resumedCheck.ts",
       "core/src/raftstore/disk/records.ts",
       "core/src/raftstore/disk/damageRecord.ts"
     ].map((path) => load(path))

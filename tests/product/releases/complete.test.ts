@@ -18,7 +18,8 @@ const newSamples = {
   "0.8": ["checked"],
   "0.9": ["marked"],
   "0.10": ["references"],
-  "0.13": ["unfinished"]
+  "0.13": ["unfinished"],
+  "0.14": ["pending"]
 }
 
 test("every release before this one is listed", () => {

@@ -1,10 +1,11 @@
 /** The continuous archives of every release restore, and go on. make.ts wrote them. */
-import { describe, expect, test } from "bun:test"
+import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { archivesOf, unpack } from "./archives.ts"
+import { archivesOf, isOfNewestOr, unpack } from "./archives.ts"
 import { archiveKey, continuousDefinitions, orders } from "./continuousSample.ts"
 
 useVirtualTime()
@@ -21,31 +22,35 @@ const expectOrders = async (db, rows) => {
   expect(await db.raw.getString("token")).toBe("raw")
 }
 
-describe.each(archivesOf("continuous"))("%s", (archive) => {
+// CI has one case for each release. An encrypted archive has the objects of a plain one inside.
+const cases = sampleOf(
+  archivesOf("continuous").flatMap((archive) => ["store", "fresh"].map((name) => [archive, name])),
+  ([archive, name]) =>
+    archive.endsWith("encrypted") ? name === "store" : name === "fresh" && isOfNewestOr(archive, "0.4")
+)
+
+test.each(cases)("%s goes on from the directory %s, and restores old and new times", async (archive, name) => {
   const secrets = archive.endsWith("encrypted") ? { key: archiveKey } : {}
+  using files = await unpack(archive)
+  const to = join(files.directory, "archive")
+  const events: Array<string> = []
+  {
+    await using db = await reefkv.open(join(files.directory, name), {
+      backup: { to, keep: "36500d", restoreIfEmpty: name === "fresh", ...secrets },
+      onEvent: ({ type }) => events.push(type)
+    })
+    await expectOrders(db, orders.slice(1))
+    const reminders = db.in(defined.reminders)
+    expect((await reminders.repeating()).map(({ name }) => name)).toEqual(["morning"])
+    expect(await reminders.cancel("cart-7")).toBe(true)
+    await db.in(defined.orders).put(...added)
+  }
+  expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
 
-  test.each(["store", "fresh"])("goes on from the directory %s, and restores old and new times", async (name) => {
-    using files = await unpack(archive)
-    const to = join(files.directory, "archive")
-    const events: Array<string> = []
-    {
-      await using db = await reefkv.open(join(files.directory, name), {
-        backup: { to, keep: "36500d", restoreIfEmpty: name === "fresh", ...secrets },
-        onEvent: ({ type }) => events.push(type)
-      })
-      await expectOrders(db, orders.slice(1))
-      const reminders = db.in(defined.reminders)
-      expect((await reminders.repeating()).map(({ name }) => name)).toEqual(["morning"])
-      expect(await reminders.cancel("cart-7")).toBe(true)
-      await db.in(defined.orders).put(...added)
-    }
-    expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
-
-    await using newest = await reefkv.open()
-    await newest.restore(to, secrets)
-    await expectOrders(newest, [...orders.slice(1), added])
-    await using earlier = await reefkv.open()
-    await earlier.restore(to, { ...secrets, at: new Date(readFileSync(join(files.directory, "between"), "utf8")) })
-    await expectOrders(earlier, orders.slice(0, 20))
-  })
+  await using newest = await reefkv.open()
+  await newest.restore(to, secrets)
+  await expectOrders(newest, [...orders.slice(1), added])
+  await using earlier = await reefkv.open()
+  await earlier.restore(to, { ...secrets, at: new Date(readFileSync(join(files.directory, "between"), "utf8")) })
+  await expectOrders(earlier, orders.slice(0, 20))
 })

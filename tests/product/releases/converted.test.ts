@@ -3,8 +3,9 @@ import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
 import { directoryBytes } from "@reefkv/node/testing"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { convert, undo } from "../convert/support.ts"
-import { archivesOf, pairsIn, unpack } from "./archives.ts"
+import { archivesOf, isOfNewestOr, pairsIn, unpack } from "./archives.ts"
 import { clicks, unorderedQueue } from "./convertedSample.ts"
 import { rawPairs } from "./sample.ts"
 
@@ -30,7 +31,7 @@ const expectRefused = async (directory: string, sentence: string) => {
   expect(directoryBytes(directory)).toEqual(before)
 }
 
-describe.each(archivesOf("converted"))("%s", (archive) => {
+describe.each(sampleOf(archivesOf("converted"), (archive) => isOfNewestOr(archive, "0.7")))("%s", (archive) => {
   const conversion = async (name: string) => {
     const files = await unpack(archive)
     return { ...files, source: join(files.directory, name, "source"), target: join(files.directory, name, "target") }

@@ -3,6 +3,7 @@ import { afterAll, expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 import { librariesIn } from "./libraries.ts"
 import { loseRow, mismatchesIn } from "./mismatches.ts"
@@ -37,12 +38,12 @@ test.skipIf(!hasCommit(commit))(
     using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true, force: true }) }
     const histories = [
       [
-        [released, "close"],
-        [today, "close"],
+        [released, "kill"],
+        [today, "kill"],
         [released, "close"]
       ],
       [
-        [today, "kill"],
+        [today, "close"],
         [released, "close"],
         [today, "close"]
       ],
@@ -52,7 +53,7 @@ test.skipIf(!hasCommit(commit))(
       ]
     ] as const
     let round = 0
-    for (const history of histories) {
+    for (const history of sampleOf(histories, (_, at) => at === 0)) {
       for (const [checkout, end] of history) await run(checkout, directory, round++, end)
       expect(await mismatchesIn(join(directory, "store"))).toEqual([])
     }

@@ -9,7 +9,8 @@ import { directoryBytes } from "@reefkv/node/testing"
 import { fenceSource } from "@reefkv/wire"
 import { Effect } from "effect"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
-import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
+import { archivesOf, hasTransactions, isOfNewestOr, pairsIn, unpack } from "./archives.ts"
 import { expectAged } from "./expectAged.ts"
 import { centurySeconds, definitions, rawPairs, txnPairs, users } from "./sample.ts"
 
@@ -112,28 +113,33 @@ test("a directory of the first release keeps the same raw key apart in three col
   }
 })
 
-describe.each(archives.filter((name) => name.endsWith("killed")))("a refused open of %s changes no byte", (archive) => {
-  const replace = (part: string) => async (directory: string) => {
-    using other = await unpack(archive.replace("killed", "closed"))
-    rmSync(join(directory, part), { recursive: true })
-    cpSync(join(other.directory, "store", part), join(directory, part), { recursive: true })
-  }
-  test.each([
-    ["a newer scheduler", (at) => writeFileSync(join(at, "scheduler/format"), "9"), "format version 9"],
-    ["another engine", (at) => writeFileSync(join(at, "scheduler/engine"), "rocksdb"), 'engine "rocksdb"'],
-    ["no scheduler", (at) => rmSync(join(at, "scheduler"), { recursive: true }), '"scheduler" is missing'],
-    ["no store", (at) => rmSync(join(at, "store"), { recursive: true }), '"store" is missing'],
-    ["no log", (at) => rmSync(join(at, "store/raft.db")), "raft.db is missing"],
-    ["another scheduler", replace("scheduler"), "belongs to cluster"]
-  ])("with %s", async (_, spoil, sentence) => {
-    using files = await unpack(archive)
-    const directory = join(files.directory, "store")
-    await spoil(directory)
-    const before = directoryBytes(directory)
-    expect(await open(directory).catch((error) => error)).toMatchObject({
-      reason: "refused",
-      message: expect.stringContaining(sentence)
+const killed = archives.filter((name) => name.endsWith("killed"))
+
+describe.each(sampleOf(killed, (name) => isOfNewestOr(name, "0.1", "0.2")))(
+  "a refused open of %s changes no byte",
+  (archive) => {
+    const replace = (part: string) => async (directory: string) => {
+      using other = await unpack(archive.replace("killed", "closed"))
+      rmSync(join(directory, part), { recursive: true })
+      cpSync(join(other.directory, "store", part), join(directory, part), { recursive: true })
+    }
+    test.each([
+      ["a newer scheduler", (at) => writeFileSync(join(at, "scheduler/format"), "9"), "format version 9"],
+      ["another engine", (at) => writeFileSync(join(at, "scheduler/engine"), "rocksdb"), 'engine "rocksdb"'],
+      ["no scheduler", (at) => rmSync(join(at, "scheduler"), { recursive: true }), '"scheduler" is missing'],
+      ["no store", (at) => rmSync(join(at, "store"), { recursive: true }), '"store" is missing'],
+      ["no log", (at) => rmSync(join(at, "store/raft.db")), "raft.db is missing"],
+      ["another scheduler", replace("scheduler"), "belongs to cluster"]
+    ])("with %s", async (_, spoil, sentence) => {
+      using files = await unpack(archive)
+      const directory = join(files.directory, "store")
+      await spoil(directory)
+      const before = directoryBytes(directory)
+      expect(await open(directory).catch((error) => error)).toMatchObject({
+        reason: "refused",
+        message: expect.stringContaining(sentence)
+      })
+      expect(directoryBytes(directory)).toEqual(before)
     })
-    expect(directoryBytes(directory)).toEqual(before)
-  })
-})
+  }
+)

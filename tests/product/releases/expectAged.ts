@@ -1,12 +1,13 @@
 import { expect } from "bun:test"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { agedDefinitions, people } from "./agedSample.ts"
+import { isFrom } from "./archives.ts"
 
-const defined = agedDefinitions(reefkv)
 const valuesOf = async (list) => (await list.toArray()).map(([, value]) => value)
 
 /** Reads what `writeAged` has written, and works off its messages. */
 export const expectAged = async (db, archive: string) => {
+  const defined = agedDefinitions(reefkv, isFrom("0.14", archive))
   const table = db.in(defined.people)
   expect(await table.list().toArray()).toEqual(people.map((person, i) => [[i], person]))
   expect(await valuesOf(table.listBy("joined"))).toEqual(people.toReversed())

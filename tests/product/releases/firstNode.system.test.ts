@@ -8,7 +8,8 @@ import { finishJoining, joinParts } from "@reefkv/embedded/tools"
 import { startNode } from "@reefkv/node"
 import { directoryBytes, freeAddresses } from "@reefkv/node/testing"
 import { Effect } from "effect"
-import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
+import { archivesOf, hasTransactions, isOfNewestOr, pairsIn, unpack } from "./archives.ts"
 import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
 
 const withNode = (directory: string, use, options = {}) =>
@@ -19,7 +20,9 @@ const withNode = (directory: string, use, options = {}) =>
     })
   ).pipe(Effect.scoped, Effect.runPromise)
 
-test.concurrent.each(archivesOf("embedded").filter((name) => name.includes("killed")))("%s", async (archive) => {
+const killed = archivesOf("embedded").filter((name) => name.includes("killed"))
+
+test.concurrent.each(sampleOf(killed, (name) => isOfNewestOr(name, "0.1", "0.2")))("%s", async (archive) => {
   using files = await unpack(archive)
   const directory = join(files.directory, "store")
   fs.writeFileSync(join(directory, "notes.txt"), "of the application")

@@ -1,9 +1,10 @@
 /** After a handover in a release, each container goes on with all data, and so does a fresh one. make.ts wrote the files. */
-import { describe, expect, test } from "bun:test"
+import { expect, test } from "bun:test"
 import { join } from "node:path"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { archivesOf, unpack } from "./archives.ts"
+import { archivesOf, isOfNewestOr, unpack } from "./archives.ts"
 import { handoverDefinitions, tickCount } from "./handoverSample.ts"
 
 useVirtualTime()
@@ -33,23 +34,27 @@ const expectJobs = async (db) => {
   expect(order.join(" ")).toBeOneOf(["urgent a1 b1 a2 b2 low", "urgent b1 a1 b2 a2 low"])
 }
 
-describe.each(archivesOf("handover"))("%s", (archive) => {
-  test.concurrent.each(["old", "new", "fresh"])("goes on from the directory %s", async (name) => {
-    using files = await unpack(archive)
-    const to = join(files.directory, "archive")
-    const events: Array<string> = []
-    {
-      await using db = await reefkv.open(join(files.directory, name), {
-        backup: { to, keep: "36500d", restoreIfEmpty: true },
-        onEvent: ({ type }) => events.push(type)
-      })
-      await db.in(ticks).put([tickCount], tickCount)
-      await expectRows(db)
-    }
-    expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
-    await using restored = await reefkv.open()
-    await restored.restore(to)
-    await expectRows(restored)
-    await expectJobs(restored)
-  })
+// CI has the releases with a new form of the handover.
+const cases = sampleOf(
+  archivesOf("handover").flatMap((archive) => ["old", "new", "fresh"].map((name) => [archive, name])),
+  ([archive, name]) => isOfNewestOr(archive) || (name === "old" && isOfNewestOr(archive, "0.5", "0.11", "0.13"))
+)
+
+test.concurrent.each(cases)("%s goes on from the directory %s", async (archive, name) => {
+  using files = await unpack(archive)
+  const to = join(files.directory, "archive")
+  const events: Array<string> = []
+  {
+    await using db = await reefkv.open(join(files.directory, name), {
+      backup: { to, keep: "36500d", restoreIfEmpty: true },
+      onEvent: ({ type }) => events.push(type)
+    })
+    await db.in(ticks).put([tickCount], tickCount)
+    await expectRows(db)
+  }
+  expect(events.filter((type) => ["backup-stalled", "backup-incomplete", "failed"].includes(type))).toEqual([])
+  await using restored = await reefkv.open()
+  await restored.restore(to)
+  await expectRows(restored)
+  await expectJobs(restored)
 })

@@ -42,6 +42,8 @@ export const writeHandover = async (reefkv, directory: string): Promise<void> =>
   await old.raw.put("token", "raw")
 
   await using next = await reefkv.open(join(directory, "new"), { backup })
+  // From 0.14 on, the holder keeps the archive until it closes.
+  await old.close()
   await next.in(membersWithoutPlan).put([3], { name: "Eve", leftAt: null })
   await next.in(imports).send("urgent", { priority: 10 })
   await next.in(imports).pause()

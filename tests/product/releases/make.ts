@@ -18,6 +18,7 @@ import { writeHandover } from "./handoverSample.ts"
 import { writeMarked } from "./markedSample.ts"
 import { firstPort, nodes } from "./nodeAddresses.ts"
 import { writeOutboxes } from "./outboxSample.ts"
+import { writePending } from "./pendingSample.ts"
 import { placeIn } from "./placeIn.ts"
 import { writeReferences } from "./referencesSample.ts"
 import { splitKey, writeCollections, writeRaw, writeTxn } from "./sample.ts"
@@ -31,6 +32,7 @@ const { positionals, values } = parseArgs({
     aged: { type: "string" },
     outbox: { type: "string" },
     unfinished: { type: "string" },
+    pending: { type: "string" },
     end: { type: "string" }
   }
 })
@@ -45,10 +47,15 @@ const openOf = async (root = checkout) =>
 const open = await openOf()
 const { Effect } = await import(Bun.resolveSync("effect", join(checkout, "packages/client")))
 const hasTransactions = has("packages/reefkv")
+const nodePackage = has("packages/node") ? "node" : "process"
+const formats = has("packages/format") ? "format/src" : "database/src/format"
 /** The release that has nodes also has merges, migrations, and files that shrink. */
-const hasNodes = has("packages/process/src/startNode.ts") || has("packages/process/src/node/startNode.ts")
-const { awaitCondition, awaitReplicated, flagArgs, spawnProcess, startCluster } =
-  await load("process/src/testing/index.ts")
+const hasNodes = existsSync(placeIn(checkout, `${nodePackage}/src/startNode.ts`))
+/** The release that resumes backfills also has `keeps`. */
+const hasKeeps = has("packages/database/src/format/backfillProgress.ts")
+const { awaitCondition, awaitReplicated, flagArgs, spawnProcess, startCluster } = await load(
+  `${nodePackage}/src/testing/index.ts`
+)
 
 const run = (...command: Array<string>): string => {
   const { exitCode, signalCode, stderr, stdout } = Bun.spawnSync(command)
@@ -110,7 +117,7 @@ const writeAgedEmbedded = async (directory: string) => {
   )
   const reefkv = await load("reefkv/src/index.ts")
   const db = await reefkv.open(directory)
-  await writeAged(db, reefkv)
+  await writeAged(db, reefkv, hasKeeps)
   if (values.end === "killed") process.kill(process.pid, "SIGKILL")
   await db.close()
 }
@@ -125,8 +132,13 @@ if (values.outbox !== undefined) {
 }
 
 if (values.unfinished !== undefined) {
-  await writeUnfinished(load, values.unfinished)
+  await writeUnfinished(load, formats, values.unfinished)
   process.kill(process.pid, "SIGKILL")
+}
+
+if (values.pending !== undefined) {
+  const ctl = (...args: Array<string>) => run(process.execPath, join(checkout, "apps/ctl/src/main.ts"), ...args)
+  await writePending(load, ctl, values.pending)
 }
 
 const commitOf = (root: string) => run("git", "-C", root, "rev-parse", "--short=8", "HEAD").trim()
@@ -242,14 +254,14 @@ for (const end of hasNodes ? ["stopped", "killed"] : []) {
     ctl("merge", `${source.id}`, `${target.id}`)
     const reefkv = await load("reefkv/src/index.ts")
     const db = await reefkv.connect(endpoints)
-    await writeAged(db, reefkv)
+    await writeAged(db, reefkv, hasKeeps)
     await Promise.all([db.close(), kv.close()])
     await Promise.all(started.map((node) => (end === "killed" ? node.kill() : node.stop())))
     pack(directory)
   })
 }
 
-for (const kind of has("packages/archive") ? ["plain", "encrypted"] : []) {
+for (const kind of has("packages/archive") || has("packages/backup") ? ["plain", "encrypted"] : []) {
   await archive(`continuous-${kind}`, async (directory, pack) => {
     const backup = { to: join(directory, "archive"), ...(kind === "encrypted" && { key: archiveKey }) }
     const between = await writeContinuous(await load("reefkv/src/index.ts"), join(directory, "store"), backup)
@@ -301,10 +313,17 @@ if (has("packages/database/src/collections/references")) {
   })
 }
 
-if (has("packages/format/src/foldsInShape.ts")) {
+if (existsSync(placeIn(checkout, `${formats}/foldsInShape.ts`))) {
   await archive("unfinished", async (directory, pack) => {
     run(process.execPath, import.meta.path, checkout, "--unfinished", join(directory, "store"))
     await writeSplitParent(load, Effect, join(directory, "scheduler"))
+    pack(directory)
+  })
+}
+
+if (hasKeeps) {
+  await archive("pending", async (directory, pack) => {
+    run(process.execPath, import.meta.path, checkout, "--pending", directory)
     pack(directory)
   })
 }

@@ -8,5 +8,5 @@ export const openSample = async (archive: string) => {
   const { directory } = stack.use(await unpack(archive))
   const events: Array<string> = []
   const db = stack.use(await open(join(directory, "store"), { onEvent: ({ type }) => events.push(type) }))
-  return { db, events, [Symbol.asyncDispose]: () => stack.disposeAsync() }
+  return { db, directory, events, [Symbol.asyncDispose]: () => stack.disposeAsync() }
 }

@@ -5,8 +5,9 @@ import { directoryBytes } from "@reefkv/node/testing"
 import * as engines from "../../../packages/reefkv/src/engine.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { archivesOf, unpack } from "./archives.ts"
+import { archivesOf, isOfNewestOr, unpack } from "./archives.ts"
 import { delayDays, jsonEngine, orderCodes, outboxDefinitions, retryDays } from "./outboxSample.ts"
 
 useVirtualTime()
@@ -43,7 +44,7 @@ const expectJobs = async (db) => {
   expect(await db.in(outbox.messages).count()).toBe(0)
 }
 
-describe.each(archivesOf("outbox"))("%s", (archive) => {
+describe.each(sampleOf(archivesOf("outbox"), (archive) => isOfNewestOr(archive, "0.6")))("%s", (archive) => {
   // A fresh directory takes the archive over after the killed holder has been silent for 8 seconds.
   test.concurrent.each(["durable", "fresh"])(
     "the durable archive goes on from the directory %s",

@@ -1,11 +1,10 @@
 /** Starts the saved cluster of a release in this process, and checks its sample. */
-import { expect, test } from "bun:test"
-import { connect } from "@reefkv/client"
+import { expect } from "bun:test"
 import { type LocalClusterOptions, startLocalCluster } from "@reefkv/node"
-import { awaitCondition, quickStoreFlags } from "@reefkv/node/testing"
+import { quickStoreFlags } from "@reefkv/node/testing"
 import { Clock, Effect, Logger } from "effect"
 import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
-import { archivesOf, hasTransactions, pairsIn, unpack } from "./archives.ts"
+import { pairsIn } from "./archives.ts"
 import { centurySeconds, rawPairs, txnPairs } from "./sample.ts"
 
 /** A test moves `Date.now` for `ctl`. The cluster stands for another machine, and would count that step as elapsed time. */
@@ -48,37 +47,3 @@ export const ctl = async (pd: string, ...args: Array<string>) => {
   if (typeof printed === "string") throw new Error(printed)
   return printed.join("\n")
 }
-
-export const testClusters = (end: "killed" | "stopped"): void =>
-  test.each(archivesOf("cluster").filter((archive) => archive.includes("-stopped") === (end === "stopped")))(
-    "%s has all keys on all replicas, takes writes, and has both after a restart",
-    async (archive) => {
-      using files = await unpack(archive)
-      const withTransactions = hasTransactions(archive)
-      const engine = archive.includes("rocksdb") ? "rocksdb" : "sqlite"
-      const options = { directory: files.directory, engine, stores: 3, apiVersion: withTransactions ? "v2" : "v1ttl" }
-      await withCluster({ ...options, apiVersion: "auto" }, async (pd) => {
-        await using kv = await connect(pd, { timeoutMs: 60_000 })
-        await expectSample(kv, withTransactions)
-        await kv.put("new", "raw")
-        if (withTransactions) await kv.transaction((txn) => txn.put("new", "txn"))
-      })
-      await withCluster(options, async (pd) => {
-        await using kv = await connect(pd, { timeoutMs: 60_000 })
-        expect(await kv.getString("new")).toBe("raw")
-        await kv.delete("new")
-        if (withTransactions) {
-          expect(await kv.snapshot().getString("new")).toBe("txn")
-          await kv.transaction((txn) => txn.delete("new"))
-        }
-        await expectSample(kv, withTransactions)
-        // Regions without keys may not have a leader yet.
-        await awaitCondition("all regions are compared", async () => {
-          const printed = await ctl(pd, "consistency-check")
-          if (!/^(\d+) regions of \1: all replicas have the same data$/.test(printed)) throw new Error(printed)
-          return printed
-        })
-      })
-    },
-    120_000
-  )

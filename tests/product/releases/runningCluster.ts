@@ -80,6 +80,11 @@ export const startRelease = async () => {
     await writesGoOn()
     expect(failures).toEqual([])
   }
+  const areVoters = async () => {
+    const { members } = await api("members")
+    return members.filter(({ is_learner }) => !is_learner).length === 3 || undefined
+  }
+  const untilThreeVote = () => awaitCondition("three schedulers vote", areVoters, waitMs)
   const stopWriters = async () => {
     isOver = true
     await Promise.all(callers)
@@ -94,13 +99,22 @@ export const startRelease = async () => {
   }
 
   return {
-    ...{ expectAllWrites, folder, hostOf, schedulerOf, serves, start, startOld, stopWriters, untilWell },
+    ...{
+      expectAllWrites,
+      folder,
+      hostOf,
+      schedulerOf,
+      serves,
+      start,
+      startOld,
+      stopWriters,
+      untilThreeVote,
+      untilWell
+    },
     /** Starts `app` on each machine. Stores get one scheduler. */
-    begin: async (app: "store" | "node" = "store", extraOf = (_machine) => ({})) => {
+    begin: async (app: "store" | "node" = "store") => {
       const scheduler = app === "store" ? [startOld("scheduler", 1)] : []
-      await Promise.all(
-        [...scheduler, ...machines.map((machine) => startOld(app, machine, extraOf(machine)))].map(serves)
-      )
+      await Promise.all([...scheduler, ...machines.map((machine) => startOld(app, machine))].map(serves))
       const clients = [connect, (await import(join(old, "packages/client/src/index.ts"))).connect]
       for (const [caller, open] of clients.entries()) {
         // A process of the sources can take long to start on a busy machine.
@@ -111,11 +125,7 @@ export const startRelease = async () => {
     stop: async (name) => expect((await processes.get(name).stop()).code).toBe(0),
     /** Kills the processes of the first machine. Both clients go on, and nothing is lost. */
     end: async () => {
-      const areVoters = async () => {
-        const { members } = await api("members")
-        return members.filter(({ is_learner }) => !is_learner).length === 3 || undefined
-      }
-      await awaitCondition("three schedulers vote", areVoters, waitMs)
+      await untilThreeVote()
       await untilWell()
       await stopWriters()
       for (const [name, one] of processes) if (name.endsWith(" 1")) await one.kill()

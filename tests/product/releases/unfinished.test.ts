@@ -10,7 +10,7 @@ import { Cluster } from "../../../packages/scheduler/src/cluster/Cluster.ts"
 import { makeCommandLog } from "../../../packages/scheduler/src/index.ts"
 import { loadRegions } from "../../../packages/scheduler/src/state/savedRegions.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { archivesOf, unpack } from "./archives.ts"
+import { archivesOf, isFrom, unpack } from "./archives.ts"
 import { openSample } from "./openSample.ts"
 import { indexedNames, members, slidePositions, splitParent, unfinishedDefinitions } from "./unfinishedSample.ts"
 
@@ -43,10 +43,14 @@ describe.each(archivesOf("unfinished"))("%s", (archive) => {
     expect(guardsIn(await storedShape(db, name))).toEqual(saved)
   })
 
-  test.each(["upgrade", "downgrade"])("a suspended index stops writes, and is whole after the %s", async (call) => {
+  test.each(["upgrade", "downgrade"])("a half-rebuilt index stops writes, and is whole after the %s", async (call) => {
     await using sample = await openSample(archive)
     const { db } = sample
-    expect(await storedShape(db, "slides")).toMatchObject({ suspended: ["at"], migrations: 1_001, realMigrations: 1 })
+    expect(await storedShape(db, "slides")).toMatchObject(
+      isFrom("0.14", archive)
+        ? { converting: "running", migrations: 1 }
+        : { suspended: ["at"], migrations: 1_001, realMigrations: 1 }
+    )
     expect(await outcomeOf(db.in(defined.slides).insert(-1, { at: 5_296 }))).toBe("other-shape")
     await (call === "upgrade" ? db.upgrade(defined.slides) : db.downgrade(defined.slides, { migrations: 0 }))
     const [slides, shift] = call === "upgrade" ? [defined.slides, 1] : [defined.oldSlides, 0]

@@ -24,13 +24,14 @@ export const members = [
   [[1], { tenant: "A", name: "Ada", tags: ["X"] }],
   [[2], { tenant: "a", name: "Bob", tags: [] }]
 ]
-/** Only the last positions are neighbours, so the upgrade suspends the index after it has committed its first pages. */
+/** Only the last positions are neighbours, so 0.13 suspends the index after it has committed its first pages. */
 export const slidePositions = Array.from({ length: 300 }, (_, id) => (id < 290 ? 10 * id : 5_000 + id))
 
-/** Returns while the calls are running. The caller kills the process. */
-export const writeUnfinished = async (load, directory: string): Promise<void> => {
+/** Returns while the calls are running. The caller kills the process. `formats` is the folder of the codecs. */
+export const writeUnfinished = async (load, formats: string, directory: string): Promise<void> => {
   const reefkv = await load("reefkv/src/index.ts")
-  const { decodeValue, serialKey, shapeKey } = await load("format/src/internal/index.ts")
+  const { decodeValue } = await load(`${formats}/values.ts`)
+  const { serialKey, shapeKey } = await load(`${formats}/layout.ts`)
   const defined = unfinishedDefinitions(reefkv)
   const db = await reefkv.open(directory)
   const untilStored = async (key: Uint8Array, isReached) => {

@@ -67,15 +67,18 @@ test.each(oldestAndNewest(archivesOf("aged-killed")))(
   }
 )
 
-/** All replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
+/** The salvaged replicas of these samples still have locks of a committed transaction, which a salvage reports as doubtful. */
 const lockCounts = {
   "ba76eb20/nodes-killed": 63,
   "906a403c/nodes-killed": 63,
   "7d13fa79/nodes-killed": 63,
-  "fcf6233d/nodes-killed": 63
+  "fcf6233d/nodes-killed": 63,
+  "d6b86d60/nodes-killed": 63
 }
 
 test.each([
+  ["d6b86d60/nodes-killed", "node-1"],
+  ["d6b86d60/cluster-rocksdb-killed", "store-1"],
   ["7633188e/nodes-killed", "node-1"],
   ["7633188e/cluster-rocksdb-killed", "store-1"],
   ["644d2310/nodes-killed", "node-1"],

@@ -1,0 +1,157 @@
+/** A program of the previous release and one of today share a directory, with its queues, locks, backfills and backup. */
+import { describe, expect, test } from "bun:test"
+import { mkdtempDisposableSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import * as today from "../../../packages/reefkv/src/index.ts"
+import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
+import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
+
+const { commit, version } = previousRelease
+const timeoutMs = 180_000
+const quiet = { onEvent: () => {} }
+
+const work = (code) => code.queue("work", { value: code.unchecked() })
+const newFolder = () => mkdtempDisposableSync(join(tmpdir(), "reefkv-beside-"))
+const codeOf = async (name: string) =>
+  name === "today" ? today : import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
+
+const until = async (isReached: () => unknown) => {
+  while (!(await isReached())) await Bun.sleep(10)
+}
+
+/** Opens a new directory in both releases. `jobs` is today's access to the queue, and `old` that of the release. */
+const both = async () => {
+  const stack = new AsyncDisposableStack()
+  const [released, { path }] = [await codeOf(version), stack.use(newFolder())]
+  const db = stack.use(await today.open(path, quiet))
+  const oldDb = stack.use(await released.open(path, quiet))
+  const [jobs, old] = [db.in(work(today)), oldDb.in(work(released))]
+  return { db, oldDb, jobs, old, [Symbol.asyncDispose]: () => stack.disposeAsync() }
+}
+
+/** Returns the ids of the next jobs. */
+const run = async (jobs, count: number, options = {}, handle = (): unknown => undefined) => {
+  const ids: Array<string> = []
+  await using _ = jobs.consume(({ id }) => ids.push(id) && handle(), options)
+  await until(() => ids.length === count)
+  return ids
+}
+
+describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
+  test(
+    "each release runs a group that the other's consumer has held back",
+    async () => {
+      await using world = await both()
+      const { db, jobs, old } = world
+      const [group, fail] = ["a", () => Promise.reject("no")]
+      const delayed = await old.send(0, { group, delay: "5m" })
+      const cancelled = await jobs.send(0, { group, delay: "5m" })
+      const [first, second] = [await old.send(0, { group }), await jobs.send(0, { group })]
+      advanceClock(db, "6m")
+      expect(await run(jobs, 1, { keepOrder: true, retry: "10m" }, fail)).toEqual([first])
+      expect(await old.cancel(cancelled)).toBe(true)
+      advanceClock(db, "11m")
+      expect(await run(old, 3, { groupConcurrency: 1, retry: "10m" }, fail)).toEqual([first, second, delayed])
+      advanceClock(db, "21m")
+      expect(await run(jobs, 3, { keepOrder: true })).toEqual([first, second, delayed])
+      expect(await db.in(work(today).messages).count()).toBe(0)
+    },
+    timeoutMs
+  )
+
+  test.each([
+    ["old", "jobs"],
+    ["jobs", "old"]
+  ])(
+    "a message follows the running job with its id (consumer: %s, sender: %s)",
+    async (consumer, sender) => {
+      await using world = await both()
+      const [values, gate] = [[], Promise.withResolvers<void>()]
+      await world[sender].send("first", { id: "x" })
+      {
+        await using _ = world[consumer].consume(({ value }) => values.push(value) && gate.promise, { concurrency: 2 })
+        await until(() => values.length === 1)
+        await world[sender].send("second", { id: "x" })
+        expect(await world.jobs.counts()).toMatchObject({ running: 1, delayed: 1 })
+        gate.resolve()
+        await until(() => values.length === 2)
+      }
+      expect([values, await world.db.in(work(today).messages).count()]).toEqual([["first", "second"], 0])
+    },
+    timeoutMs
+  )
+
+  test(
+    "the tokens of a lock grow while the releases take it in turns",
+    async () => {
+      await using world = await both()
+      const tokens: Array<bigint> = []
+      for (const deleteOnRelease of [false, true, false]) {
+        for (const one of [world.oldDb, world.db])
+          tokens.push(await one.lock("a", { ttl: "1m", deleteOnRelease }, ({ token }) => token))
+      }
+      expect(tokens.filter((token, at) => at > 0 && token <= tokens[at - 1])).toEqual([])
+    },
+    timeoutMs
+  )
+
+  test(
+    "each release continues a backfill at the other's position",
+    async () => {
+      using folder = newFolder()
+      const rows = 1_000
+      const events = (code, migrations = []) =>
+        code.collection("events", { key: [Number], value: code.unchecked(), index: ["n"], migrations })
+      /** Writes a row before all others, and runs the backfill until the row `stopAt`. Returns the first visited row. */
+      const takeTurn = async (name: string, id: number, stopAt?: number): Promise<number> => {
+        const code = await codeOf(name)
+        await using db = await code.open(folder.path, quiet)
+        const visited = []
+        const shifted = (row) => {
+          if (visited.push(row.n) && row.n === stopAt) void db.close()
+          return { n: row.n + rows }
+        }
+        const definition = events(code, [shifted])
+        await db.in(definition).put(id, { n: id })
+        const filling = db.indexed(definition)
+        await (stopAt === undefined ? filling : expect(filling).rejects.toThrow("closed"))
+        return visited[0]
+      }
+      {
+        await using db = await today.open(folder.path)
+        await db.in(events(today)).load(Array.from({ length: rows }, (_, n) => [n, { n }]))
+      }
+      await takeTurn("today", -1, 400)
+      const resumedAt = await takeTurn(version, -2, 800)
+      expect(resumedAt).toBeGreaterThan(0)
+      expect(await takeTurn("today", -3)).toBeGreaterThan(resumedAt)
+
+      await using db = await today.open(folder.path)
+      const definition = events(today, [({ n }) => ({ n: n + rows })])
+      expect(await db.checkIndexes(definition)).toMatchObject({ faults: 0, rows: rows + 3 })
+      expect(await db.in(definition).by("n", -2).keys()).toEqual([[-2]])
+    },
+    timeoutMs
+  )
+
+  test.each([
+    [version, "today"],
+    ["today", version]
+  ])(
+    "the archive has a guest's writes after its close (owner: %s, guest: %s)",
+    async (owner, guest) => {
+      using folder = newFolder()
+      const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
+      await using _owner = await (await codeOf(owner)).open(directory, { backup: { to }, ...quiet })
+      const db = await (await codeOf(guest)).open(directory, { backup: { to }, ...quiet })
+      expect((await db.backupStatus()).problem).toBeUndefined()
+      await db.add(["visits"], 7n)
+      await db.close()
+      await using copy = await today.open()
+      await copy.restore(to)
+      expect(await copy.add(["visits"], 1n)).toBe(8n)
+    },
+    timeoutMs
+  )
+})
