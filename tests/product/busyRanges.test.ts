@@ -95,7 +95,7 @@ test("one slow run does not keep the short runs after it from reserving", async 
 
 describe("rows that expire while the function runs", () => {
   const waysOut =
-    'Read them outside the transaction or through `db`, shorten the function, or pass isolation: "snapshot"'
+    'Read them outside the transaction or through db.snapshot(), shorten the function, or pass isolation: "snapshot"'
   /** Writes orders of which one expires every 500 ms, for 30 s. The last in key order expires first. */
   const expiring = (t) =>
     Promise.all(Array.from({ length: 60 }, (_, i) => t.db.in(orders).put(60 - i, 0, { ttl: `${500 * (i + 1)}ms` })))
@@ -131,11 +131,11 @@ describe("rows that expire while the function runs", () => {
     expect(error.message).toContain('such as counter["visits"]')
   })
 
-  test("a read through db commits, and so does snapshot isolation", async () => {
+  test("a read through db.snapshot() commits, and so does snapshot isolation", async () => {
     await using t = await start()
     await expiring(t)
     await t.db.transaction(
-      report(t, () => reads.count(t.db), 2_200),
+      report(t, () => reads.count(t.db.snapshot()), 2_200),
       { attempts: 1 }
     )
     await t.db.transaction(report(t, reads.count, 2_200), { attempts: 1, isolation: "snapshot" })
@@ -207,7 +207,7 @@ describe("while a range is reserved", () => {
   test.each([
     ["a reader", (t) => t.other.in(orders).count(), 0, 3],
     ["a writer of other rows", (t) => t.other.in(reports).put(2, 0), 0, 3],
-    ["a write that the function makes through db", (t) => t.db.in(orders).put(77, 0), 0, 4],
+    ["a write that the function makes in db.outside", (t) => t.db.outside(() => t.db.in(orders).put(77, 0)), 0, 4],
     ["a write that the function awaits", (t) => outsideTransaction(() => t.other.in(orders).put(77, 0)), 2_000, 4]
   ])("%s waits for a bounded time", async (_, call, expectedMs, runs) => {
     await using t = await start()

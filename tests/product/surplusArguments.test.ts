@@ -96,6 +96,7 @@ const subjects = {
       indexed: [users],
       live: [nothing, {}],
       lock: [["k"], {}, nothing],
+      outside: [nothing],
       restore: [folder, {}],
       snapshot: [{}],
       transaction: [nothing, {}],

@@ -241,6 +241,7 @@ export {
 export { UnstoredValues } from "./collections/shapes/UnstoredValues.ts"
 export { manyBytesMax } from "./collections/writes/encodeRows.ts"
 export { onWriteResult } from "./collections/writes/finalRows.ts"
+export { outsideOf } from "./database/outsideOf.ts"
 export { clockOffsetOf } from "./queues/stored/clockOffsetOf.ts"
 export { knownTreeOf, treeOf } from "./schemas/libraries/treeOf.ts"
 export { isFields } from "./schemas/structure/Fields.ts"

@@ -19,7 +19,7 @@ test("a conflict names the row, and has the bytes of the key too", async () => {
   const writing = db.transaction(
     async (tx) => {
       await tx.in(users).update([1, "a"], (user) => user)
-      await db.in(users).put([1, "a"], { name: "Bob" })
+      await db.outside(() => db.in(users).put([1, "a"], { name: "Bob" }))
     },
     { attempts: 1 }
   )

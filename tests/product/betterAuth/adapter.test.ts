@@ -4,7 +4,7 @@ import { type BetterAuthOptions, type BetterAuthPlugin, betterAuth } from "bette
 import type { Where } from "better-auth/adapters"
 import { admin, organization, username } from "better-auth/plugins"
 import { reefkvAdapter } from "../../../packages/reefkv/src/betterAuth.ts"
-import { type Database, type DatabaseEvent, open } from "../../../packages/reefkv/src/index.ts"
+import { collection, type Database, type DatabaseEvent, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 type Row = { id: string } & Record<string, unknown>
 type Schema = NonNullable<BetterAuthPlugin["schema"]>
@@ -299,4 +299,17 @@ test("a long text is found in a row that a compound index leaves out", async () 
   const long = "x".repeat(20_000)
   await add("remark", { id: "long", text: long })
   expect(await ids("remark", is("text", long))).toEqual(["long"])
+})
+
+test("the adapter and the hooks in its transaction can write through db, also inside a transaction", async () => {
+  const log = db.in(collection("log", { key: [String], value: unchecked() }))
+  const { adapter, ids } = adapterWith()
+  const signUp = (id: string) =>
+    adapter.transaction(async (own) => {
+      await own.create({ model: "user", data: { id, name: id, email: `${id}@example.org` }, forceAllowId: true })
+      await log.put(id, "signed up")
+    })
+  await signUp("ada")
+  await db.transaction(() => signUp("bob"))
+  expect([await ids("user"), await log.count()]).toEqual([["ada", "bob"], 2])
 })

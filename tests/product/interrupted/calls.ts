@@ -279,6 +279,7 @@ export const database: Examples = {
   transaction: (a, { rows, signal }) => a.transaction((tx) => tx.in(rows).by("user", "u1").patch({}), { signal }),
   live: (a, { rows, signal }) => drain(a.live((q) => q.in(rows).by("user", "u1").count(), { signal })),
   lock: (a) => Promise.all([0, 1].map(() => a.lock("l", { ttl: "1s", wait: "2s" }, () => a.total("n")))),
+  outside: (a) => a.transaction(() => a.outside(() => a.add("n", 1n))),
   indexed: (a, { rows }) => a.indexed(rows),
   checkIndexes: (a, { rows }) => a.checkIndexes(rows, { repair: true }),
   dropIndex: (a, { rows }) => a.dropIndex(rows, "tags"),

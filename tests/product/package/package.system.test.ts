@@ -256,6 +256,12 @@ for (const { path, version } of denos) {
 }
 if (denos.length === 0) test.skip(`Deno: none on PATH; ${whyNoTools}`, () => {})
 
+test("a transaction refuses the writes through db that the guide lists for each runtime", async () => {
+  expect(await outputOf([process.execPath], "awaitedWrites.mjs")).toBe("awaited all lock\n")
+  for (const { path } of supportedNodes)
+    expect(await outputOf([path], "awaitedWrites.mjs")).toBe("awaited all lock returned chained\n")
+})
+
 test("the command line starts a cluster", async () => {
   const cluster = start([process.execPath], "node_modules/.bin/reefkv", "start", "--port", "0", "--api-version", "v2")
   const address = /connect\("(.*?)"/.exec(await firstOutputOf(cluster))?.[1] ?? "no address"

@@ -273,3 +273,15 @@ test("references hold between processes, and checkReferences ends in virtual tim
     check: async (db) => expect([(await db.checkReferences(notes)).missing, refusals]).toEqual([0, keys.length])
   })
 })
+
+test("a transaction checks its reads through db, and refuses a write that it awaits, as in a real process", async () => {
+  const deposit = (db) => db.transaction(async (tx) => tx.in(rows).put(["n"], ((await db.in(rows).get("n")) ?? 0) + 1))
+  const app = async (db) => {
+    await Promise.all([deposit(db), deposit(db), deposit(db)])
+    const refusal = await db.transaction(() => db.in(rows).put(["refused"], 1)).catch(({ reason }) => reason)
+    expect(refusal).toBe("invalid-argument")
+    await db.transaction(() => db.outside(() => db.in(rows).put(["outside"], 1)))
+  }
+  const check = async (db) => expect(await db.in(rows).getMany(["n", "refused", "outside"])).toEqual([3, undefined, 1])
+  await calmRun({ processes: { app }, check })
+})

@@ -193,6 +193,8 @@ export const withoutRequests = [
   ...["rawSnapshot.getNow", "rawSnapshot.hold", "rawTxn.getNow", "list.toJSON"],
   // This method only throws, because a load needs several transactions.
   "txTable.load",
+  // This method only calls its function.
+  "db.outside",
   ...["db.backup", "db.restore", "db.backupStatus", "db.flushBackup"]
 ]
 

@@ -153,12 +153,18 @@ describe.each(["in memory", "on a cluster"])("%s", (where) => {
     }
     await expectRefusal(
       db.transaction(
-        (tx) => {
+        async (tx) => {
+          await tx.in(newRows()).put(1, {})
           looping = failureOf(loop(tx))
         },
         { timeoutMs: 60_000 }
       )
     )
+    expect((await looping).message).toContain("the transaction has ended")
+    const onlyReading = (tx) => {
+      looping = failureOf(loop(tx))
+    }
+    await db.transaction(onlyReading, { timeoutMs: 60_000 })
     expect((await looping).message).toContain("the transaction has ended")
   })
 

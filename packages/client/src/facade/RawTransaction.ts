@@ -6,6 +6,7 @@
 import type { Isolation } from "../contract/options.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { KvTransaction } from "./ByteStore.ts"
+import type { Replays } from "./Replays.ts"
 import type { StoreTransaction } from "./Store.ts"
 import { checkSurplus, refusedSurplus } from "./surplusArguments.ts"
 
@@ -16,8 +17,10 @@ const ttlAdvice = "Raw keys outside of a transaction and rows of collections can
 export class RawTransaction implements KvTransaction {
   private readonly txn: StoreTransaction
   private readonly awaited: AwaitedCalls
+  private readonly replays: Replays
 
-  constructor(txn: StoreTransaction, awaited: AwaitedCalls) {
+  constructor(txn: StoreTransaction, awaited: AwaitedCalls, replays: Replays) {
+    this.replays = replays
     this.txn = txn
     this.awaited = awaited
   }
@@ -39,14 +42,16 @@ export class RawTransaction implements KvTransaction {
       this.awaited.during(refusedSurplus("getString", 1, surplus) ?? this.txn.getString(key))
   }
   get getMany(): KvTransaction["getMany"] {
-    return (keys, ...surplus: Surplus) => counted(this.awaited, "getMany", surplus, () => this.txn.getMany(keys))
+    return (keys, ...surplus: Surplus) =>
+      counted(this.awaited, "getMany", surplus, () => this.txn.getMany(this.replays.of(keys)))
   }
   get getForUpdate(): KvTransaction["getForUpdate"] {
     return (key, ...surplus: Surplus) =>
       counted(this.awaited, "getForUpdate", surplus, () => this.txn.getForUpdate(key))
   }
   get lock(): KvTransaction["lock"] {
-    return (keys, ...surplus: Surplus) => counted(this.awaited, "lock", surplus, () => this.txn.lock(keys))
+    return (keys, ...surplus: Surplus) =>
+      counted(this.awaited, "lock", surplus, () => this.txn.lock(this.replays.of(keys)))
   }
   get scan(): KvTransaction["scan"] {
     return (options, ...surplus: Surplus) => {

@@ -1,7 +1,8 @@
 /** Sends the raw writes, the transactions, the snapshots and the close of a store through a WriteQueue. */
+import { isBytes } from "@reefkv/wire"
 import { boundsOf, keyItems, pairItems, timeoutOf } from "../contract/arguments.ts"
 import type { Bytes } from "../contract/Bytes.ts"
-import { toKey, toValue } from "../contract/Bytes.ts"
+import { own as ownBytes, toKey, toValue } from "../contract/Bytes.ts"
 import type { CallOptions } from "../contract/options.ts"
 import { realTimers } from "../time/realTimers.ts"
 import type { Claim } from "../txn/locks/KeyQueue.ts"
@@ -12,6 +13,7 @@ import { checkOptions } from "./checkOptions.ts"
 import { hold } from "./idle.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { RawTransaction } from "./RawTransaction.ts"
+import { Replays } from "./Replays.ts"
 import { reachabilityProbe } from "./reachabilityProbe.ts"
 import type { Store, StoreTransaction } from "./Store.ts"
 import { checkingSurplus, checkSurplus } from "./surplusArguments.ts"
@@ -85,6 +87,8 @@ const checkEntrySurplus = (parts: ReadonlyArray<unknown>): void =>
 
 const kept = (value: Bytes): Bytes => (typeof value === "string" ? value : toValue(value))
 
+const copyOfKey = (key: unknown): unknown => (isBytes(key) ? ownBytes(key) : key)
+
 const copied = <Options extends object>(call: string, options: Options | undefined, known: ReadonlyArray<string>) => {
   if (options === undefined) return undefined
   checkOptions(call, options, known)
@@ -133,9 +137,11 @@ type ForProgram<Given extends Store> = Omit<Given, keyof Store> & ByteStore
 export const throughQueue = <Given extends Store>(store: Given, queue: WriteQueue): ForProgram<Given> => {
   const transaction: ByteStore["transaction"] = (body, options) => {
     if (typeof body !== "function") return store.transaction(body, options)
+    const replays = new Replays(copyOfKey)
     const untilClosed = async (txn: StoreTransaction) => {
+      replays.onRun()
       const awaited = new AwaitedCalls(txn)
-      const result = await body(new RawTransaction(txn, awaited))
+      const result = await body(new RawTransaction(txn, awaited, replays))
       const checking = awaited.check()
       if (checking !== undefined) await checking
       if (queue.snapshots !== undefined) await queue.snapshots

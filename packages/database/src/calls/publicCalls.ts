@@ -4,14 +4,16 @@
  *
  * 1. Surplus arguments are refused. The limit is the method's `length`, so a method must declare all of its parameters,
  *    without default values.
- * 2. The method runs, and is timed if the database has the option `slowMs`.
+ * 2. The method runs, and is timed if the database has the option `slowMs`. Inside a transaction's function, a method
+ *    of `db` follows the rules of ProgramRuns.ts, and a method of `tx` gets the items of an iterator in each run.
  * 3. Its promise passes through `withCaller`, which adds the program's frames to an error. If the method returns a
  *    list, the list's methods are wrapped in turn.
  *
  * A wrapped method needs no `this`, so it works as a callback and when it is destructured.
  */
-import { type AwaitedCalls, checkSurplus } from "@reefkv/client"
+import { type AwaitedCalls, checkSurplus, type Replays } from "@reefkv/client"
 import { withCaller } from "./callerStack.ts"
+import type { ProgramRuns } from "./ProgramRuns.ts"
 import type { SlowCalls } from "./SlowCalls.ts"
 
 /** What the calls of one object have in common. */
@@ -21,6 +23,10 @@ export interface CallScope {
   /** Tracks whether the program awaits the calls of its transaction. */
   readonly awaited?: AwaitedCalls | undefined
   readonly timing?: Timing | undefined
+  /** Set for the objects of `tx`. */
+  readonly replays?: Replays | undefined
+  /** Set for the objects of `db`. `owner` precedes the method in the name of a call, as in `orders.put`. */
+  readonly direct?: { readonly runs: ProgramRuns; readonly owner: string }
   /** True for raw keys, whose methods check their own arguments. */
   readonly isRaw?: boolean
 }
@@ -56,22 +62,48 @@ const ttlAdvice: Readonly<Record<string, string>> = {
   patch: "To change a TTL, use expire"
 }
 
+/** The position of the argument that can be an iterator, for the methods of `tx` that have one. */
+const iterablePositions: Readonly<Record<string, number>> = {
+  byAny: 1,
+  createMany: 0,
+  deleteMany: 0,
+  getMany: 0,
+  insertMany: 0,
+  putMany: 0
+}
+
 type Body = (...args: ReadonlyArray<unknown>) => unknown
 
 interface Method {
   readonly name: string
   readonly body: Body
   readonly argumentsMax: number
+  readonly iterableAt: number | undefined
 }
 
 const wrap =
   (target: object, method: Method, scope: CallScope): Body =>
   (...args) => {
-    const { name } = method
-    const result = refusalOf(method, args) ?? run(target, method, args, scope)
-    if (result instanceof Promise) return withCaller(result, scope.isInRun ?? runsCallback.has(name), scope.awaited)
-    return isList(result) ? wrapMethods(result, scopeOfList(scope, name), listWrites) : result
+    const { direct, replays } = scope
+    const caller = direct?.runs.calling
+    // Use a bound function, because a closure would make every call allocate its variables.
+    if (direct !== undefined && caller !== undefined)
+      return direct.runs.callIn(
+        caller,
+        `${direct.owner}.${method.name}`,
+        call.bind(undefined, target, method, args, scope)
+      )
+    const { iterableAt: at } = method
+    const mayReplay = replays !== undefined && at !== undefined && at < args.length
+    return call(target, method, mayReplay ? args.with(at, replays.of(args[at])) : args, scope)
   }
+
+const call = (target: object, method: Method, args: ReadonlyArray<unknown>, scope: CallScope): unknown => {
+  const { name } = method
+  const result = refusalOf(method, args) ?? run(target, method, args, scope)
+  if (result instanceof Promise) return withCaller(result, scope.isInRun ?? runsCallback.has(name), scope.awaited)
+  return isList(result) ? wrapMethods(result, scopeOfList(scope, name), listWrites) : result
+}
 
 const refusalOf = ({ argumentsMax, name }: Method, args: ReadonlyArray<unknown>): Promise<never> | undefined => {
   if (args.length <= argumentsMax) return undefined
@@ -105,7 +137,8 @@ const scopeOfList = (scope: CallScope, name: string): CallScope => {
 const methodOf = (name: string, body: Body, takesAny: boolean): Method => ({
   name,
   body,
-  argumentsMax: takesAny ? Number.POSITIVE_INFINITY : body.length
+  argumentsMax: takesAny ? Number.POSITIVE_INFINITY : body.length,
+  iterableAt: iterablePositions[name]
 })
 
 /** Wraps the methods of a plain object in place. The methods named in `variadic` take any number of arguments. */

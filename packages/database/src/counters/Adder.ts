@@ -53,7 +53,8 @@ export class Adder {
     const change = checkedChange(key, amount, options)
     const [id, space] = [mapKey(change.packed), this.spaceOf(caller)]
     const batch = this.waiting.get(id)
-    if (batch?.space !== space || batch.caller !== caller)
+    // A call from inside a transaction shares no batch, because it alone may be refused, or wait for that transaction.
+    if (batch?.space !== space || caller !== undefined || batch.caller !== undefined)
       return totalAfter(this.enqueue(id, { caller, space, sum: change }))
     return this.writes.track("writes", () => {
       const { sum } = batch

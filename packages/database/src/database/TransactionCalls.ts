@@ -1,5 +1,5 @@
 /** The methods of `tx`, for one run of a transaction's function. `DatabaseTransaction` documents them. */
-import type { StoreTransaction } from "@reefkv/client"
+import type { Replays, StoreTransaction } from "@reefkv/client"
 import { type CallScope, wrapMethods, wrapperOfClass } from "../calls/publicCalls.ts"
 import { sharedGetter } from "../calls/sharedGetter.ts"
 import type { Table } from "../collections/contract/Table.ts"
@@ -35,11 +35,11 @@ class TransactionCalls {
   /** The object that the program receives. */
   readonly tx: DatabaseTransaction
 
-  constructor(host: TransactionHost, txn: StoreTransaction, access: TransactionAccess) {
+  constructor(host: TransactionHost, txn: StoreTransaction, access: TransactionAccess, replays: Replays | undefined) {
     this.#host = host
     this.#txn = txn
     this.#access = access
-    this.#scope = { isInRun: true, awaited: access.calls.awaited }
+    this.#scope = { isInRun: true, awaited: access.calls.awaited, replays }
     this.tx = withSignal(wrapCalls(this, this.#scope), () => txn.signal)
   }
 
@@ -103,5 +103,6 @@ const wrapCalls = wrapperOfClass(TransactionCalls, ["timestamp"])
 export const makeTransaction = (
   host: TransactionHost,
   txn: StoreTransaction,
-  access: TransactionAccess
-): DatabaseTransaction => new TransactionCalls(host, txn, access).tx
+  access: TransactionAccess,
+  replays: Replays | undefined
+): DatabaseTransaction => new TransactionCalls(host, txn, access, replays).tx

@@ -18,7 +18,7 @@ import type { TransactionHost } from "./TransactionCalls.ts"
 
 /** Returns how a table reads and writes outside a transaction. `transactionAccess` is its counterpart. */
 export const directAccess = (services: Services, batchShare = 1): DirectAccess => {
-  const { queries, reader, shapes, store, writes } = services
+  const { queries, reader, runs, shapes, store, writes } = services
   const inRowOrder = orderOfRows(writes)
   return {
     kind: "direct",
@@ -28,6 +28,7 @@ export const directAccess = (services: Services, batchShare = 1): DirectAccess =
     makeCurrent: () => store.makeCurrent("write"),
     write: (body, isIsolated) => store.for(isIsolated ? "listWrite" : "write").transaction(body),
     writes,
+    asWrite: (start) => runs.startingCall?.asWrite(start)(undefined) ?? start(),
     inOrder: (space, claim, start) => {
       queries.checkOutside("a write method of db")
       const meter = startingMeter()
@@ -43,13 +44,13 @@ export const directAccess = (services: Services, batchShare = 1): DirectAccess =
 
 /** Returns the method `db.in`. It builds each table once. */
 export const directTables = (host: TransactionHost, access: DirectAccess) => {
-  const { queries, queues, slowCalls, startExpiry } = host
+  const { queries, queues, runs, slowCalls, startExpiry } = host
   const checkCaller = checkOfCaller()
   const tables = new WeakMap<object, object>()
   const newTable = <K extends Key, I, O, F extends IndexFields>(
     definition: Collection<K, I, O, F> | Queue<I, O>
   ): object => {
-    const scope = directScope(slowCalls, definition.name)
+    const scope = { ...directScope(slowCalls, definition.name), direct: { runs, owner: definition.name } }
     if (isQueue(definition)) return wrapMethods(queues.access(definition), scope)
     const watch: LiveTable<K, I, O, F>["watch"] = (options) => watchRows(host, definition, options)
     return { ...publicTable(new TableCalls(access, definition), scope), ...wrapMethods({ watch }, scope) }

@@ -1,12 +1,21 @@
 /** Builds the object `db` on a store. `Database` documents its methods. */
 
-import { hold, reachabilityProbe, type Store, type TransactionOptions, throughQueue } from "@reefkv/client"
+import {
+  checkSurplus,
+  hold,
+  outside,
+  reachabilityProbe,
+  type Store,
+  type TransactionOptions,
+  throughQueue
+} from "@reefkv/client"
+import { asPartOfRun } from "../calls/awaitedByRun.ts"
 import type { CallMeter } from "../calls/CallMeter.ts"
 import { directScope, wrapMethods } from "../calls/publicCalls.ts"
 import { TableReads } from "../collections/tables/TableReads.ts"
-import { KvError } from "../errors/errors.ts"
+import { errorIn, KvError } from "../errors/errors.ts"
 import type { KeyPart } from "../format/key.ts"
-import { describeKey } from "../format/shown.ts"
+import { describeKey, shown } from "../format/shown.ts"
 import { makeLive } from "../live/makeLive.ts"
 import { type Lease, type LockOptions, withLock } from "../locks/lock.ts"
 import { queueTransaction, type Transact } from "../queues/definitions/queue.ts"
@@ -34,7 +43,7 @@ export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => 
   const live = makeLive({ store, shapes, clock, context: queries }, background.signal)
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= hold(closeDatabase(host, options.isEmbedded)))
-  const database: Database = {
+  const database: Omit<Database, "outside"> = {
     in: directTables(host, tables),
     transaction: (body, options) => programTransaction(host, body, options),
     snapshot: (options) => makeSnapshot(host, queued.snapshot(options)),
@@ -53,7 +62,18 @@ export const makeDatabase = (raw: Store, options: DatabaseOptions): Database => 
     close,
     [Symbol.asyncDispose]: close
   }
-  return wrapMethods(database, directScope(host.slowCalls, "db"))
+  const calls = wrapMethods(database, {
+    ...directScope(host.slowCalls, "db"),
+    direct: { runs: host.runs, owner: "db" }
+  })
+  // `outside` is not wrapped, because it must return the very result of its function.
+  return Object.assign(calls, { outside: programOutside })
+}
+
+const programOutside = <A>(work: () => A, ...surplus: ReadonlyArray<unknown>): A => {
+  checkSurplus("outside", 1, surplus)
+  if (typeof work === "function") return outside(work)
+  throw errorIn("outside", `the argument must be a function that makes the calls, got ${shown(work)}`)
 }
 
 /** Adds the queues. They run their own transactions, and a transaction can send to a queue. */
@@ -96,19 +116,25 @@ const programTransaction = <A>(
   const signal = options?.signal === undefined ? callingJobSignal() : undefined
   const all = signal === undefined ? options : { ...options, signal }
   const inJob = inCallingJob(body)
-  const run = (meter?: CallMeter) => host.writes.track("transactions", () => runForProgram(host, inJob, all, meter))
+  const nested = host.runs.startingCall
+  void nested?.isAwaited()
+  const run = (meter?: CallMeter) =>
+    host.writes.track("transactions", () => runForProgram(host, inJob, all, meter, nested))
   return host.slowCalls?.timeTransaction(run) ?? run()
 }
 
 const lock = async <A>(
-  { background, queries, store }: Services,
+  { background, queries, runs, store }: Services,
   key: ReadonlyArray<KeyPart> | KeyPart,
   options: LockOptions,
   body: (lease: Lease) => A | Promise<A>
 ): Promise<A> => {
   queries.checkOutside("db.lock")
   const packed = storedKey(key, "lock")
-  const locking = withLock(store.for("decision"), packed, describeKey(partsOf(key)), options, background, body)
+  const isAwaited = typeof body === "function" ? runs.startingCall?.isAwaited() : undefined
+  const work: typeof body =
+    isAwaited === undefined ? body : async (lease) => ((await isAwaited) ? asPartOfRun(body, lease) : body(lease))
+  const locking = withLock(store.for("decision"), packed, describeKey(partsOf(key)), options, background, work)
   // Register the lock as background work, so that `close` waits briefly for its release. Otherwise the next process
   // would have to wait until the lease has ended.
   background.run(async () => {

@@ -1,5 +1,6 @@
 /** Creates the long-lived parts of one database, which its tables, transactions and queues share. */
-import { type Store, WriteQueue } from "@reefkv/client"
+import type { Store, WriteQueue } from "@reefkv/client"
+import { ProgramRuns, ProgramWrites } from "../calls/ProgramRuns.ts"
 import { SlowCalls } from "../calls/SlowCalls.ts"
 import { deleteAtIntervals } from "../collections/rows/deleteExpired.ts"
 import { UnfilledUnique } from "../collections/rows/UnfilledUnique.ts"
@@ -37,9 +38,13 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
   const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)
   const queries = new QueryContext()
-  const newSnapshot = queries.outside("a read method of db", () => store.snapshot())
+  const runs = new ProgramRuns(onEvent)
+  const writes: WriteQueue = new ProgramWrites(runs, clock, timeoutMs)
+  const newSnapshot = queries.outside("a read method of db", () => runs.calling?.snapshotOf(store) ?? store.snapshot())
   const reader: ReadSource = Object.assign(newSnapshot, {
-    newestNow: queries.outside("a read method of db", newestNow)
+    newestNow: queries.outside("a read method of db", (key: Uint8Array) =>
+      runs.calling === undefined ? newestNow(key) : undefined
+    )
   })
   return {
     store,
@@ -48,10 +53,12 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
     background,
     clock,
     onEvent,
-    /** Reads the newest data, outside any transaction. */
+    /** Reads the newest data. A transaction whose function makes the read checks it at its commit. */
     reader,
     /** Orders the writes of the same keys, and lets `close` wait for accepted writes. */
-    writes: new WriteQueue(clock, timeoutMs),
+    writes,
+    /** Decides what a call on `db` does inside the function of a transaction. */
+    runs,
     shapes,
     unfilled,
     /** Refuses the calls that the function of a live query must not make. */

@@ -14,7 +14,7 @@ export interface ReasonFacts {
 
 export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   "invalid-argument": {
-    meaning: "An argument or option is wrong, or a write through `db` conflicts with the transaction around it.",
+    meaning: "An argument or option is wrong, or a transaction's function writes through `db`.",
     mayBeWritten: false,
     retry: "No. Correct the call."
   },

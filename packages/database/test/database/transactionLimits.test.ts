@@ -1,4 +1,4 @@
-/** A transaction ends at its time limit whatever its function does, and a write through `db` inside it is not repeated. */
+/** A transaction ends at its time limit whatever its function does, and a conflicting write outside is not repeated. */
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import { Effect } from "effect"
 import { z } from "zod"
@@ -76,7 +76,7 @@ describe("the time limit", () => {
     let runs = 0
     const call = db.transaction(async (tx) => {
       await tx.in(accounts).update(["ada"], (cents) => cents + 1)
-      await (++runs === 1 ? db.in(accounts).put(["ada"], 7) : never)
+      await (++runs === 1 ? db.outside(() => db.in(accounts).put(["ada"], 7)) : never)
     })
     expect(await failure(call)).toMatchObject({ reason: "deadline" })
     expect(runs).toBe(2)
@@ -174,7 +174,7 @@ describe("the time limit", () => {
   })
 })
 
-describe("a write through db inside a transaction", () => {
+describe("a write in db.outside", () => {
   const charge = () => db.in(accounts).update(["ada"], (cents) => cents - 1)
   const mistake = (outcome: string) => ({
     reason: "invalid-argument",
@@ -185,11 +185,11 @@ describe("a write through db inside a transaction", () => {
     ["update", charge],
     ["put", async () => db.in(accounts).put(["ada"], ((await db.in(accounts).get("ada")) ?? 0) - 1)],
     ["transaction", () => db.transaction((tx) => tx.in(accounts).update(["ada"], (cents) => cents - 1))],
-    ["transaction with a third one inside", () => db.transaction(charge)]
+    ["transaction with a third one inside", () => db.transaction(() => db.outside(charge))]
   ])("is applied once if it conflicts: %s", async (_, inner) => {
     const call = db.transaction(async (tx) => {
       await tx.in(accounts).update(["ada"], (cents) => cents + 1_000)
-      await inner()
+      await db.outside(inner)
     })
     const error = await failure(call)
     expect(error.message).toContain('accounts["ada"]')
@@ -200,7 +200,7 @@ describe("a write through db inside a transaction", () => {
   test("is applied once if it comes before the transaction's own write", async () => {
     const call = db.transaction(async (tx) => {
       await tx.in(accounts).get("ada")
-      await charge()
+      await db.outside(charge)
       await tx.in(accounts).put(["ada"], 0)
     })
     expect(await failure(call)).toMatchObject(mistake("first run"))
@@ -211,7 +211,7 @@ describe("a write through db inside a transaction", () => {
     const call = db.transaction(
       async (tx) => {
         const next = `k${await tx.in(accounts).count()}`
-        await db.in(accounts).put([next], 1)
+        await db.outside(() => db.in(accounts).put([next], 1))
         await tx.in(accounts).put([next], 2)
       },
       { isolation: "snapshot" }
@@ -228,7 +228,7 @@ describe("a write through db inside a transaction", () => {
         await tx.add(["n"], 1n)
         locked.resolve()
         await pause(2_000)
-        await db.add(["n"], 10n)
+        await db.outside(() => db.add(["n"], 10n))
       })
     )
     expect(result).toMatchObject(mistake("own lock"))
@@ -239,7 +239,7 @@ describe("a write through db inside a transaction", () => {
   test("is not applied after a short time limit has released the lock that it waits for", async () => {
     const body = async (tx) => {
       await tx.add(["n"], 1n)
-      await db.add(["n"], 10n)
+      await db.outside(() => db.add(["n"], 10n))
     }
     expect(await failure(db.transaction(body, { timeoutMs: 4_000 }))).toMatchObject(mistake("own lock"))
     await pause(20_000)
@@ -272,10 +272,10 @@ describe("a write through db inside a transaction", () => {
     let unawaited: Promise<bigint> | undefined
     await db.transaction(async (tx) => {
       // Before the first read, then with another key, then before the lock, then without waiting for it.
-      await charge()
+      await db.outside(charge)
       await tx.in(accounts).update(["ada"], (cents) => cents + 1_000)
-      await db.in(accounts).put(["bob"], 1)
-      await db.add(["n"], 1n)
+      await db.outside(() => db.in(accounts).put(["bob"], 1))
+      await db.outside(() => db.add(["n"], 1n))
       await tx.add(["n"], 10n)
       unawaited = db.add(["n"], 100n)
       await pause(100)
@@ -288,7 +288,7 @@ describe("a write through db inside a transaction", () => {
     const withLog = (i: number) =>
       db.transaction(async (tx) => {
         await tx.in(accounts).update(["ada"], (cents) => cents - 1)
-        await db.in(accounts).put([`log ${i}`], i)
+        await db.outside(() => db.in(accounts).put([`log ${i}`], i))
         await pause(3)
       })
     await Promise.all(Array.from({ length: 20 }, (_, i) => (i % 2 === 0 ? withLog(i) : pause(i).then(charge))))

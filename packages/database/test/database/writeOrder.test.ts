@@ -98,7 +98,7 @@ test("the calls of a queue that name one id keep their order", async () => {
   expect(await db.in(mail).repeating()).toEqual([])
 })
 
-test("the functions of an update and of a transaction can write the same row through db", async () => {
+test("the functions of an update and of a transaction can write the same row through db.outside", async () => {
   const table = db.in(items)
   let inner: Promise<unknown> | undefined
   void table.put([1], 1)
@@ -106,9 +106,14 @@ test("the functions of an update and of a transaction can write the same row thr
     inner = table.update([1], (m) => 10 * m)
     return n + 1
   })
-  expect(await db.transaction(() => table.update([1], (n) => n + 3))).toBe(23)
+  expect(await db.transaction(() => db.outside(() => table.update([1], (n) => n + 3)))).toBe(23)
   expect(await inner).toBe(20)
-  const sums = [db.add(["n"], 1n), db.add(["n"], 1n), db.transaction(() => db.add(["n"], 1n)), db.add(["n"], 1n)]
+  const sums = [
+    db.add(["n"], 1n),
+    db.add(["n"], 1n),
+    db.transaction(() => db.outside(() => db.add(["n"], 1n))),
+    db.add(["n"], 1n)
+  ]
   expect(await Promise.all(sums)).toEqual([1n, 2n, 3n, 4n])
 })
 
@@ -156,7 +161,7 @@ test("close refuses new writes, and closes the store after the accepted ones", a
     closed.raw.transaction(() => world.clock.pause(200)),
     closed.transaction(async (tx) => {
       await world.clock.pause(100)
-      await Promise.all([tx.in(items).put([-1], 1), table.put([-2], 1)])
+      await Promise.all([tx.in(items).put([-1], 1), closed.outside(() => table.put([-2], 1))])
     })
   ]
   const accepted = outcomes([...Array.from({ length: count }, (_, n) => table.put([n], n)), ...writeAll()])

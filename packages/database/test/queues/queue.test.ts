@@ -273,7 +273,7 @@ test("a message whose transaction commits after later messages were taken is pro
   const { add, got, until } = collector()
   await db.transaction(async (tx) => {
     await tx.in(mail).send({ to: "slow" })
-    for (const to of ["a", "b", "c"]) await db.in(mail).send({ to })
+    for (const to of ["a", "b", "c"]) await db.outside(() => db.in(mail).send({ to }))
     consume(({ value }) => add(value.to))
     await until(2)
   })
@@ -282,7 +282,7 @@ test("a message whose transaction commits after later messages were taken is pro
 })
 
 test.each(["without", "with"])("done works if the lease was renewed during its transaction, %s locks", async (form) => {
-  const due = async () => (await db.in(mail.messages).list().toArray()).map(([[, dueMs]]) => dueMs)
+  const due = async () => (await db.snapshot().in(mail.messages).list().toArray()).map(([[, dueMs]]) => dueMs)
   await db.in(mail).send({ to: "ada" })
   const ended = Promise.withResolvers<unknown>()
   const handle: Handle = (job) => {

@@ -105,7 +105,7 @@ test("a transaction and the loop of a watch can write while a burst waits", asyn
   }
   const watching = inLoop()
   await world.clock.pause(10)
-  const inTransaction = db.transaction(() => table.put([-2], { n: -2 }))
+  const inTransaction = db.transaction(() => db.outside(() => table.put([-2], { n: -2 })))
   await Promise.all([watching, inTransaction, ...rowsOf(600).map(([key, value]) => table.put(key, value))])
   expect(await table.count()).toBe(602)
 })

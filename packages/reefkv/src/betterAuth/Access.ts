@@ -2,7 +2,7 @@
  * Decides where a method of the adapter runs: in its own snapshot or transaction, or in the transaction that
  * better-auth has begun.
  */
-import type { Database, DatabaseTransaction, TableReader } from "@reefkv/database"
+import { type Database, type DatabaseTransaction, outsideOf, type TableReader } from "@reefkv/database"
 import type { Id, Model, Models, Row } from "./Model.ts"
 import { asViolation } from "./violations.ts"
 
@@ -32,7 +32,9 @@ export const accessToDatabase = (db: Database, models: () => Models): Access => 
     read: (body) => body(db.snapshot()),
     write: async (body) => {
       await indexed()
-      return db.transaction(body, { isolation: "serializable" }).catch(asViolation)
+      // The program's hooks run inside this transaction, and have no `tx` to write through.
+      const withHooks = (tx: DatabaseTransaction) => outsideOf(db, () => body(tx))
+      return outsideOf(db, () => db.transaction(withHooks, { isolation: "serializable" })).catch(asViolation)
     }
   }
 }

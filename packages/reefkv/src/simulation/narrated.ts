@@ -56,6 +56,7 @@ const call = (receiver: Receiver, name: string, method: Method, args: ReadonlyAr
   checkCaller(incarnation)
   if (name === "in")
     return access(receiver, method(...args) as object, args[0] as { name: string; messages?: Messages })
+  if (name === "outside") return method(...args)
   if (name === "consume") return consume(receiver, method, args)
   const id = name === "send" ? (args[1] as { id?: unknown } | null | undefined)?.id : undefined
   if (typeof id === "string" && receiver.messages !== undefined)
@@ -109,7 +110,12 @@ const access = (
  * Tracks a call until it settles, and then adds it to the story. Returns a new promise, so that the runtime notices if
  * the application does not handle its rejection.
  */
-const settled = <A>(incarnation: Incarnation, open: OpenCall, result: Promise<A>, outcome: (value: A) => string) => {
+const settled = async <A>(
+  incarnation: Incarnation,
+  open: OpenCall,
+  result: Promise<A>,
+  outcome: (value: A) => string
+) => {
   const { moments } = incarnation.surroundings
   incarnation.calls.add(open)
   moments.onProgress(incarnation, open.site, open.commits ? "write" : "read")
@@ -118,17 +124,17 @@ const settled = <A>(incarnation: Incarnation, open: OpenCall, result: Promise<A>
     incarnation.tell(`${open.text} ${outcome(value)}`, open.site)
     return value
   }
-  return result.then(
-    (value) => {
-      const delay = open.commits ? moments.delaysResult(incarnation, open) : undefined
-      return delay === undefined ? end(value) : delay.then(() => end(value))
-    },
-    (error: unknown) => {
-      incarnation.calls.delete(open)
-      incarnation.tell(`${open.text} fails with ${errorName(error)}`, `${open.site} fails`)
-      throw error
-    }
-  )
+  let value: A
+  try {
+    // Use `await`, because on Bun a `then` would hide that a transaction's function awaits the call.
+    value = await result
+  } catch (error) {
+    incarnation.calls.delete(open)
+    incarnation.tell(`${open.text} fails with ${errorName(error)}`, `${open.site} fails`)
+    throw error
+  }
+  const delay = open.commits ? moments.delaysResult(incarnation, open) : undefined
+  return delay === undefined ? end(value) : delay.then(() => end(value))
 }
 
 const iterate = (iterator: AsyncIterator<unknown>, receiver: Receiver): AsyncIterableIterator<unknown> => {

@@ -27,5 +27,11 @@ export const accepted: ReadonlyArray<Accepted> = [
       (at === "stored" ||
         previous.startsWith('throws CollectionError(reason: "other-shape"') ||
         /^(indexed|upgrade and downgrade)$/.test(step))
+  },
+  {
+    change: "unused reads do not fail a transaction that writes nothing",
+    example: "rows/zod/0",
+    covers: ({ previous, step }) =>
+      step === "transaction: returns before its call ends" && previous === 'throws KvError(reason: "invalid-argument")'
   }
 ]

@@ -9,7 +9,7 @@
  * started (RerunLock.ts).
  */
 
-import { type kvrpcpb, mapKey, timeoutText } from "@reefkv/wire"
+import { hex, type kvrpcpb, mapKey, printable, timeoutText } from "@reefkv/wire"
 import { Effect, type Fiber, Stream } from "effect"
 import { countOf, keyItems, rangeOf } from "../../contract/arguments.ts"
 import { type Bytes, checkedKey, checkedValue, own, toKey } from "../../contract/Bytes.ts"
@@ -27,6 +27,7 @@ import { BodyLocks } from "../locks/BodyLocks.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { keepAlive, lockTtlMs, lockTtlMsMax } from "../locks/lockLife.ts"
 import { DirectReads } from "../reads/DirectReads.ts"
+import { LaterReads } from "../reads/LaterReads.ts"
 import { ReadTimestamp } from "../reads/ReadTimestamp.ts"
 import { RecordedReads } from "../reads/RecordedReads.ts"
 import type { Snapshot } from "../reads/Snapshot.ts"
@@ -55,6 +56,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
   hasInner = false
+  /** What the package that runs the body knows about this attempt. The client does not use it. */
+  owner: object | undefined
   isOpen = true
   /** True if this attempt inserts keys without first reading whether they exist. See `presumeAbsence`. */
   isPresuming = false
@@ -88,6 +91,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   readonly parts: TxnParts
   readonly clearLocks: ClearLocks
   private snapshotReads: SnapshotReads | undefined
+  private later: LaterReads | undefined
   private readonly time: TimeLimit
   private onAbandoned: ((error: KvError) => void) | undefined
   private aborter: AbortController | undefined
@@ -169,6 +173,35 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     return this.snapshotReads
   }
 
+  /** The read set for the snapshots that the body takes through `db`. */
+  get laterReads(): LaterReads {
+    this.later ??= new LaterReads(this)
+    return this.later
+  }
+  /**
+   * Makes the commit validate `laterReads`. Must be called when the body has returned. Keys that the body's own inner
+   * transactions have written are left out, because every run would conflict on them.
+   */
+  keepLaterReads(): void {
+    const { innerKeys, later } = this
+    if (later === undefined || later.isEmpty) return
+    this.recordedReads().readSet.addLater(later, [...(innerKeys?.keys() ?? [])])
+  }
+  /** Takes over the reads of an inner transaction that has written nothing, and whose snapshot is not older. */
+  addReadsOf({ commitLimits, recorded }: OpenTransaction): void {
+    if (!this.isOpen || recorded === undefined) return
+    this.laterReads.addInner(recorded.readSet)
+    if (this.isolation === "serializable") this.commitLimits = [...this.commitLimits, ...commitLimits]
+  }
+  /** Fails the transaction if its write of `key` may be based on a value that lacks its own earlier write. */
+  private checkNotOutdated(key: Uint8Array): Uint8Array {
+    if (this.later?.isOutdated(key) !== true) return key
+    const message = `transaction: its function has written ${printable(key)}, read the old value through \`db\`, and written the key again${nothingWritten}. Read through \`tx\`, or through db.snapshot() if the old value is meant`
+    const error = new KvError({ reason: "invalid-argument", message, keyHex: hex(key) })
+    this.abandon(error)
+    throw error
+  }
+
   private get locks(): BodyLocks {
     this.bodyLocks ??= new BodyLocks(this, this.clearLocks)
     return this.bodyLocks
@@ -217,7 +250,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   get put(): Transaction["put"] {
     return (key, value) => {
       this.checkOpen()
-      this.writes.set("put", checkedKey(key), checkedValue(value))
+      this.writes.set("put", this.checkNotOutdated(checkedKey(key)), checkedValue(value))
     }
   }
   get insert(): Transaction["insert"] {
@@ -485,7 +518,11 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   }
 
   canConflict(key: Uint8Array): boolean {
-    return this.writes.canConflict(key) || this.recorded?.readSet.has(key) === true
+    if (this.writes.canConflict(key)) return true
+    const readSet = this.recorded?.readSet
+    // A read through `db` does not count. It can belong to the same unawaited task as the inner write of its key.
+    const later = this.later?.keys.get(mapKey(key))
+    return readSet?.has(key) === true && (later === undefined || later !== readSet.keys.get(mapKey(key)))
   }
 
   /**

@@ -71,7 +71,7 @@ export class Contention {
     return new KvError({
       reason: error.reason,
       code: "contention",
-      message: `transaction: ${ended} after ${this.tried}, because rows or counters that it reads expire while its function runs, such as ${printable(key)}${nothingWritten}. Read them outside the transaction or through \`db\`, shorten the function, or pass isolation: "snapshot"`,
+      message: `transaction: ${ended} after ${this.tried}, because rows or counters that it reads expire while its function runs, such as ${printable(key)}${nothingWritten}. Read them outside the transaction or through db.snapshot(), shorten the function, or pass isolation: "snapshot"`,
       keyHex: hex(key),
       cause: error
     })

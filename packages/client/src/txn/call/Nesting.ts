@@ -1,6 +1,6 @@
 /**
- * Detects a transaction that is started inside the function of another one, and that keeps the outer one from committing. Typically
- * a helper writes through `db` instead of `tx`. There are two cases:
+ * Detects a transaction that is started inside the function of another one, and that keeps the outer one from committing. Such a
+ * write is made in `db.outside`, or is one that the database could not refuse (its ProgramRuns.ts). There are two cases:
  *
  * - Both write the same key. The inner transaction commits, so the outer one has a conflict and runs again, and so does the inner
  *   write. A single such conflict is allowed, because tests provoke retries this way. The repetition of the write is refused.

@@ -3,7 +3,7 @@
  * ranges. RecordedReads.ts fills the set. A serializable transaction repeats these reads before it commits
  * (checkReads.ts).
  */
-import { keyInRange, mapKey, slabCopy } from "@reefkv/wire"
+import { equalBytes, keyInRange, mapKey, nextKey, slabCopy } from "@reefkv/wire"
 import { own } from "../../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../../contract/KvError.ts"
 import type { KeyItem, Range } from "../../contract/keys.ts"
@@ -60,6 +60,19 @@ export interface RangeRead {
   readonly entries: ReadonlyArray<Entry> | undefined
 }
 
+/** A page as a reader has returned it. */
+export type PageRead = RangeRead & { readonly entries: ReadonlyArray<Entry> }
+
+/** Expresses the read of a key as a page. A set can have several pages of one range, but only one read of each key. */
+export const pageOfKey = (key: Uint8Array, value: Uint8Array | undefined): PageRead => ({
+  range: { start: key, end: nextKey(key) },
+  scanStart: own(key),
+  reverse: false,
+  keysOnly: false,
+  buffered: undefined,
+  entries: value === undefined ? [] : [[key, value]]
+})
+
 /** A part of a range whose keys a store has counted. */
 export interface CountRead {
   readonly range: Range
@@ -92,12 +105,14 @@ export class ReadSet {
   /** The reads of single keys, indexed by `mapKey`. */
   readonly keys = new Map<string, KeyRead>()
   readonly ranges: Array<RangeRead> = []
-  /** The counted ranges, indexed by their bounds. */
+  /** The counted ranges, indexed by their results and bounds. */
   readonly counts = new Map<string, CountRead>()
   /** The absence conditions, indexed by names that the readers choose. */
   readonly absences = new Map<string, Absence>()
   /** True if more was read than `bounds` allows, so that `keys` and `ranges` are incomplete. */
   isOverflowed = false
+  /** False if two reads of a range can have different results, so that both must be recorded. */
+  protected readonly isOfOneSnapshot: boolean = true
   private readonly bounds: ReadSetBounds
   private scanned: { readonly all: RangeSet; readonly withValues: RangeSet } | undefined
   private counted: RangeSet | undefined
@@ -165,14 +180,15 @@ export class ReadSet {
    * Records one page of a scan. Entries outside the range are ignored. The entries are copied, so the caller may change
    * them afterwards.
    */
-  addRange(read: RangeRead & { readonly entries: ReadonlyArray<Entry> }): void {
+  addRange(read: PageRead): void {
     this.scanned ??= { all: new RangeSet(), withValues: new RangeSet() }
     const { all, withValues } = this.scanned
     // Skip the part that is already recorded. For example, a loop that takes the first row and deletes it always scans
     // from the same start. But a record leaves out the keys that were locked before its scan, so it does not cover an
     // earlier scan, which reads those keys from the snapshot.
     const isOlderView = (read.buffered?.locked ?? 0) < this.lockedMax
-    const range = isOlderView ? read.range : (read.keysOnly ? all : withValues).skip(read.range, read.reverse)
+    const mayDiffer = isOlderView || !this.isOfOneSnapshot
+    const range = mayDiffer ? read.range : (read.keysOnly ? all : withValues).skip(read.range, read.reverse)
     if (range === undefined || !this.admit(range.start.length + range.end.length)) return
     const [start, end] = [mapKey(range.start), endId(range)]
     all.add(start, end)
@@ -188,7 +204,7 @@ export class ReadSet {
 
   addCount({ count, range, scanStart }: CountRead): void {
     const [start, end] = [mapKey(range.start), endId(range)]
-    const id = `${start.length} ${start}${end}`
+    const id = `${count} ${start.length} ${start}${end}`
     if (this.counts.has(id) || !this.admit(id.length)) return
     this.counted ??= new RangeSet()
     this.counted.add(start, end)
@@ -197,6 +213,41 @@ export class ReadSet {
 
   addAbsence(name: string, absence: Absence): void {
     if (!this.absences.has(name) && this.admit(name.length)) this.absences.set(name, absence)
+  }
+
+  /**
+   * Adds the reads of later snapshots, except those that include a key of `exemptIds`. A result that differs from a
+   * recorded one is added beside it, so that the validation fails on one of the two.
+   */
+  addLater(later: ReadSet, exemptIds: ReadonlyArray<string>): void {
+    const exempt = new Set(exemptIds)
+    const isExempt = (range: Range): boolean => {
+      const [start, end] = [mapKey(range.start), endId(range)]
+      return exemptIds.some((id) => start <= id && id < end)
+    }
+    const addPage = (read: RangeRead): void => {
+      if (this.admit(read.range.start.length + read.range.end.length)) this.ranges.push(read)
+    }
+    for (const [id, read] of later.keys) {
+      if (exempt.has(id)) continue
+      const { isCopied, isPresence, key, value } = read
+      if (!this.keys.has(id)) {
+        if (this.admit(key.length)) this.keys.set(id, read)
+      } else if (!isCopied || isPresence) addPage({ ...pageOfKey(key, value), entries: undefined })
+      else if (this.hasOtherResult(key, value)) addPage(pageOfKey(key, value))
+    }
+    for (const read of later.ranges) if (!isExempt(read.range)) addPage({ ...read, buffered: undefined })
+    for (const [id, read] of later.counts) if (!isExempt(read.range) && this.admit(id.length)) this.counts.set(id, read)
+    for (const [name, absence] of later.absences) this.addAbsence(name, absence)
+    this.isOverflowed ||= later.isOverflowed
+  }
+
+  /** Returns true if the set has a read of the key, and does not know that its result was `value`. */
+  protected hasOtherResult(key: Uint8Array, value: Uint8Array | undefined): boolean {
+    const known = this.keys.get(mapKey(key))
+    if (known === undefined) return false
+    if (!known.isCopied || known.isPresence) return true
+    return known.value === undefined || value === undefined ? known.value !== value : !equalBytes(known.value, value)
   }
 
   overflowError(isolation: Isolation = "serializable"): KvError {

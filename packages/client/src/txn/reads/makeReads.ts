@@ -10,6 +10,7 @@ import type { HistoryStart } from "../history/HistoryStart.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { plainRead } from "../requests/commands.ts"
 import { DirectReads } from "./DirectReads.ts"
+import { LaterReads, LaterTimestamp } from "./LaterReads.ts"
 import { lookUpNow } from "./Lookup.ts"
 import type { ReadParts } from "./ReadParts.ts"
 import { GivenTimestamp, MomentTimestamp, ofThisMoment, ReadTimestamp } from "./ReadTimestamp.ts"
@@ -29,12 +30,14 @@ export const makeReads = (parts: ReadParts, clearLocks: ClearLocks, history: His
       const deadlineMs = () => runner.nowMs() + timeoutOf(options, settings.timeoutMs)
       const { fromReplicas: isReplicaRead = false } = options
       const timestamp = givenTimestampOf(options.timestamp)
-      const ts =
-        timestamp === undefined
-          ? new (ofThisMoment in options ? MomentTimestamp : ReadTimestamp)(parts, deadlineMs)
-          : new GivenTimestamp(parts, deadlineMs, timestamp, () => checkGiven(timestamp, deadlineMs()))
-      const how = { isReplicaRead, isStale: timestamp !== undefined }
       const readSet = readSetOf(options)
+      const ts =
+        timestamp !== undefined
+          ? new GivenTimestamp(parts, deadlineMs, timestamp, () => checkGiven(timestamp, deadlineMs()))
+          : readSet instanceof LaterReads
+            ? new LaterTimestamp(parts, deadlineMs, readSet)
+            : new (ofThisMoment in options ? MomentTimestamp : ReadTimestamp)(parts, deadlineMs)
+      const how = { isReplicaRead, isStale: timestamp !== undefined }
       const reads =
         readSet === undefined
           ? new SnapshotReads(parts, clearLocks, ts, deadlineMs, how)

@@ -98,7 +98,9 @@ export class TableCalls<K extends Key, I, O, F extends IndexFields> extends Tabl
   }
 
   load(rows: unknown, options?: LoadOptions): Promise<number> {
-    return loadRowsOnDemand(this.#writer, rows, options)
+    const { access } = this.#writer
+    const start = () => loadRowsOnDemand(this.#writer, rows, options)
+    return access.kind === "direct" ? access.asWrite(start) : start()
   }
 
   copyFrom(source: unknown, options?: Parameters<typeof copyFrom>[2]): Promise<number> {

@@ -17,6 +17,8 @@ export type WriteAccess = DirectAccess | TransactionAccess
 export interface DirectAccess extends DirectReads, Writes {
   /** The database's write queue. */
   readonly writes: WriteQueue
+  /** Starts a write that enters the queue only after an `await`, unless a transaction's function awaits it. */
+  readonly asWrite: <A>(start: () => Promise<A>) => Promise<A>
 }
 
 export interface TransactionAccess extends TransactionReads, Writes {

@@ -64,7 +64,7 @@ test("a function that patches the parent through db can run again", async () => 
     tx
       .in(users)
       .put(1, { team: 1 })
-      .then(() => db.in(teams).patch(1, { n: 1 }))
+      .then(() => db.outside(() => db.in(teams).patch(1, { n: 1 })))
   expect(await race("snapshot", "rerun", first, () => {})).toEqual(["ok", 1])
 })
 
