@@ -19,6 +19,13 @@ export const accepted: ReadonlyArray<Accepted> = [
       step.endsWith("put under another key") && today.startsWith('throws CollectionError(reason: "invalid-value"')
   },
   {
+    change: "Another collection or a queue does not get them",
+    example: "rows/arktype/1",
+    covers: ({ at, previous, step }) =>
+      step.endsWith("put into another collection") &&
+      (at === "stored" || previous.startsWith('throws CollectionError(reason: "invalid-value"'))
+  },
+  {
     change: "a migration function without `down` needs no `keeps`",
     example: "deploys/zod/4",
     // The dry run takes the lock of schema changes, and replaces the conversion if no unique value changes.
