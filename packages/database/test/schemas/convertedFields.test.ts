@@ -114,6 +114,7 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
 test.each([
   ["a codec", z.codec(z.iso.date(), z.date(), { decode: (given) => new Date(given), encode: String }), text, date],
   ["text of another format", z.iso.date().transform((day) => `${day}T00:00`), text, `${text}T00:00`],
+  ["empty text that becomes undefined", z.string().transform((given) => given || undefined), "", undefined],
   ["a list", z.array(z.string()).transform((all) => all.map(Number)), ["1"], [1]],
   ["an object that becomes a list", z.object({ x: z.number() }).transform(({ x }) => [x]), { x: 1 }, [1]],
   ["parsed JSON", z.string().transform((json) => JSON.parse(json)), '{"a":1}', { a: 1 }],

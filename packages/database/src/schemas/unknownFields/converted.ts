@@ -25,6 +25,6 @@ export const convertedFieldsOf = (schema: Schema, row: unknown): ReadonlyArray<s
   const node = knownTreeOf(schema)
   if (node === undefined || hasTransform(node) || !isFields(row)) return []
   return childrenOf(node, row).flatMap(([name, part, inner]) =>
-    inner !== undefined && part !== undefined && mayBeConverted(inner, part) ? [String(name)] : []
+    inner !== undefined && mayBeConverted(inner, part) ? [String(name)] : []
   )
 }
