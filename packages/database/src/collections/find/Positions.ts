@@ -64,7 +64,7 @@ export class Positions {
     const { definition, shapes } = this.reader
     if (this.terms.length === 0 || (this.mayOmitValues && listed.row.version === definition.migrations.length))
       return listed
-    this.sortValues ??= new ColumnReader(shapes, definition, this.terms)
+    this.sortValues ??= new ColumnReader(shapes, definition, this.terms, { asIndexed: true })
     return withValuesOf(this.sortValues, listed)
   }
 

@@ -43,7 +43,7 @@ export class SortBuffer {
 
   constructor(reader: SourceReader, terms: ReadonlyArray<Term>) {
     this.reader = reader
-    this.sortValues = new ColumnReader(reader.shapes, reader.definition, terms)
+    this.sortValues = new ColumnReader(reader.shapes, reader.definition, terms, { asIndexed: true })
     this.heap = new Heap((a, b) => comparePositions(terms, a, b))
   }
 

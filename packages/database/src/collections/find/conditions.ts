@@ -241,7 +241,7 @@ export const rowTestOf = (
       values[at] === undefined ? allowsPath(condition, steps, values[parentAt]) : allows(condition, partOf(values[at]))
   })
   const columns = fields.map((on) => ({ on, label: "find" }))
-  const reader = new ColumnReader(shapes, definition, columns)
+  const reader = new ColumnReader(shapes, definition, columns, { asIndexed: true })
   const matches = (listed: Listed): boolean | Promise<boolean> => {
     for (let i = 0; i < tests.length; i++) if (!tests[i]!(reader.values)) return false
     return where === undefined || where(listed)

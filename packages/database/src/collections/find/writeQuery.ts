@@ -50,7 +50,7 @@ async function* inRounds(query: FindQuery, view: KvSnapshot): Pages<Listed> {
 
 /** Returns a test of whether a row meets the conditions and follows the cursor. It can test one row at a time. */
 const membershipOf = ({ access: { shapes }, conditions, definition, position, terms }: FindQuery): Finder["has"] => {
-  const sortValues = new ColumnReader(shapes, definition, terms)
+  const sortValues = new ColumnReader(shapes, definition, terms, { asIndexed: true })
   const isAfterCursor: Finder["has"] = async (listed) => {
     if (position === undefined) return true
     if (terms.length > 0) await sortValues.read(listed)

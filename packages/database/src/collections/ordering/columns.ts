@@ -83,14 +83,18 @@ export class ColumnReader {
   private readonly mayAddFields: boolean
   /** For each field to decode, a test that fails if a read might refuse the row for that field. */
   private readonly tests: ReadonlyArray<(value: unknown) => boolean>
-  /** The columns that a transform may compute for an old row. An index has such values, so a scan must have them too. */
+  /** The columns that a transform may compute for an old row. */
   private readonly computed: ReadonlyArray<string>
   /** The positions of the columns that are paths. */
   private readonly nested: Array<number> = []
   /** The fields to decode: the columns, followed by the top-level field of each path. */
   private readonly decoded: Array<Column>
 
-  constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>) {
+  /**
+   * The values are those that a read returns. With `asIndexed`, an old row also gets the fields that a transform computes,
+   * as it does in an index. `find` needs that to give the same answer with and without one.
+   */
+  constructor(shapes: Shapes, definition: AnyCollection, columns: ReadonlyArray<Column>, { asIndexed = false } = {}) {
     const { name, schema } = definition
     this.decoded = [...columns]
     for (const [at, { label, path }] of columns.entries()) {
@@ -109,7 +113,7 @@ export class ColumnReader {
     this.tests = fields.flatMap((on) => (typeof on === "string" ? fieldTestOf(schema, on) : []))
     this.mayAddFields = !isUnchecked(schema) && mayHaveDefaults(treeOf(schema))
     const named = columns.flatMap(({ on }) => (typeof on === "string" ? on : []))
-    this.computed = computedAmong(definition, named)
+    this.computed = asIndexed ? computedAmong(definition, named) : []
   }
 
   /** Calls `visit` with the stored key and the size of each row, and `afterPage` when a page of rows can be freed. */
