@@ -83,7 +83,7 @@ test.each(["all read a busy row", "all list a busy range"])(
   }
 )
 
-test.each(sampleOf(Object.keys(layouts), (_, at) => at === 0))(
+test.each(sampleOf(Object.keys(layouts), (_, at) => at !== 1))(
   "the requests grow in proportion also if each guest is a client of its own: %s",
   async (layout) => {
     const ofClients = (callers: number) => expectGoodRun({ ...alone, crowd: guests, layout, callers, clients: callers })

@@ -26,10 +26,12 @@ export const inRangeTurn = <A, E>(
   )
   const { awaitedIndex } = wait.position
   if (awaitedIndex === undefined) return inTurn
+  const start = starts[awaitedIndex] as Uint8Array
+  txn.crowded = start
   const sinceMs = parts.routing.runner.nowMs()
   const turn = Effect.callback<void>((resume) =>
     wait.whenReady(txn.deadlineMs, () => {
-      call.contention.onWaited(starts[awaitedIndex] as Uint8Array, parts.routing.runner.nowMs() - sinceMs)
+      call.contention.onWaited(start, parts.routing.runner.nowMs() - sinceMs)
       // Yield, so that a predecessor that has lost queues its rerun first.
       resume(Effect.yieldNow)
     })

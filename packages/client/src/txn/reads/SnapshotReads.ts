@@ -43,6 +43,11 @@ import type { ReadTimestamp } from "./ReadTimestamp.ts"
 /** The maximum number of keys in one scan request that returns no values. */
 const pageKeys = 2_048
 const countLimitMax = 2 ** 32 - 1
+/**
+ * A read resolves the locks of this many transactions before it tries again, and then twice as many each time. The other
+ * locks are usually gone by then, and asking about each would cost two requests.
+ */
+const firstResolvedTxns = 2
 
 const absent: FoundNow = { value: undefined }
 const nothing = (): void => {}
@@ -483,6 +488,7 @@ export class SnapshotReads {
     const deadlineMs = this.deadlineMs()
     const ordinary = Effect.flatMap(this.ts.take, (ts) => {
       const backoff = new Backoff()
+      let resolvedTxns = firstResolvedTxns
       const attempt: Effect.Effect<A, KvError> = Effect.flatMap(
         // Call `read` anew for each attempt, because each call collects its own errors.
         Effect.suspend(() => {
@@ -499,7 +505,10 @@ export class SnapshotReads {
           const locks = found.errors.flatMap(({ locked }) => locked ?? [])
           const conflict = this.giveWay?.(locks)
           if (conflict !== undefined) return Effect.fail(conflict)
-          return Effect.flatMap(clearLocks(locks, ts, deadlineMs), (cleared) => {
+          const byTxn = [...Map.groupBy(locks, ({ lockVersion }) => lockVersion).values()]
+          const first = byTxn.slice(0, resolvedTxns).flat()
+          if (byTxn.length > resolvedTxns) resolvedTxns *= 2
+          return Effect.flatMap(clearLocks(first, ts, deadlineMs), (cleared) => {
             for (const startTs of cleared.ignored) ignored.add(startTs)
             for (const startTs of cleared.committed) committed.add(startTs)
             const { hasWaited, held } = cleared

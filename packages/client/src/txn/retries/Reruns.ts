@@ -58,6 +58,7 @@ const lostReadsMin = 2
 
 /** An attempt that has ended in a conflict. OpenTransaction.ts describes the members. */
 export interface LostAttempt extends Run, Loser {
+  readonly crowded: Uint8Array | undefined
   readonly winnerTs: bigint | undefined
   readonly lockTs: bigint | undefined
   readonly runMs: number
@@ -124,6 +125,8 @@ export class Reruns {
     // start key, whichever key each of them conflicted on.
     // The writers of a reserved range wait for the lock that reserves it.
     this.remember(reservationLock ?? contended ?? key, isShared)
+    // Queue for a crowded range also after a loss elsewhere, or each commit behind this one would have to lose in turn.
+    if (txn.crowded !== undefined) this.remember(txn.crowded, false)
     // A rerun that is about to take its first locks, with a reservation, needs no further key. Another key would cost it
     // its position in the queue.
     const triesReservation = this.reserved.length > 0 && !this.hasStoreLocks
