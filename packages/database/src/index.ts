@@ -225,7 +225,7 @@ export { readValue, valueToStore, valueWithTimes } from "./collections/rows/read
 export { manyRowsMax, writeMany } from "./collections/rows/writeMany.ts"
 export { writeRow } from "./collections/rows/writeRow.ts"
 export { checkFit, demandsOf, isComplete } from "./collections/shapes/fitShape.ts"
-export { withoutCopiedSteps } from "./collections/shapes/recordedSteps.ts"
+export { skippedMigration, withoutCopiedSteps } from "./collections/shapes/recordedSteps.ts"
 export { refuseUnconverted } from "./collections/shapes/shapeAdditions.ts"
 export { type Shape, Shapes } from "./collections/shapes/shapes.ts"
 export {

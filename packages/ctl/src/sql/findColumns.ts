@@ -3,7 +3,15 @@
  * read.
  */
 import { setImmediate } from "node:timers/promises"
-import { type AnyCollection, type Database, isFields, knownTreeOf, readShape, unchecked } from "@reefkv/database"
+import {
+  type AnyCollection,
+  type Database,
+  isFields,
+  knownTreeOf,
+  readShape,
+  skippedMigration,
+  unchecked
+} from "@reefkv/database"
 import { type ColumnType, folded, type Layout, layoutOf, type SqlTable } from "@reefkv/sql"
 
 /** Half of SQLite's limit of 2,000 columns, because that limit also applies to the result of a join. */
@@ -14,7 +22,7 @@ const rowsPerProgress = 1_024
 export const asStored = async (db: Database, name: string): Promise<AnyCollection> => {
   const shape = await readShape(db.raw.snapshot(), name)
   if (shape === undefined) throw new Error(`there is no collection ${name}`)
-  const migrations = Array.from({ length: shape.migrations }, () => (value: unknown) => value)
+  const migrations = Array.from({ length: shape.migrations }, () => skippedMigration)
   return { name, keyTypes: shape.key, schema: unchecked(), unique: [], index: [], migrations }
 }
 

@@ -54,6 +54,21 @@ test("a join needs no definitions, and copies only its tables", async () => {
   })
 })
 
+test("a collection with recorded steps is read as stored without its definition", async () => {
+  const path = join(folder, "upgraded")
+  await using own = await open(path)
+  const renamed = collection("users", {
+    key: [Number],
+    value: unchecked(),
+    migrations: [{ rename: { mail: "email" } }]
+  })
+  await own.in(named("users")).put(1, { mail: "ada" })
+  await own.upgrade(renamed)
+  await own.in(renamed).put(2, { email: "bo" })
+  const { out } = await outputAt(usualAddress, "pipe", "--data", path, "sql", "--format", "csv", "select * from users")
+  expect(out).toBe("_key,mail,email\n1,ada,\n2,,bo")
+})
+
 test("names and cells stay text, and large integers keep their digits", async () => {
   const onTerminal = async (...flags: Array<string>) =>
     (await outputAt(usualAddress, "terminal", ...command, ...flags, 'select * from "a ""b"""')).out

@@ -28,6 +28,9 @@ interface WithSteps {
   readonly changes: number
 }
 
+/** Stands for any migration in the definition of a tool that reads the rows of every version as stored. */
+export const skippedMigration = (value: unknown): unknown => value
+
 /** All functions have one text, because a program may correct their code, and add `down` or `keeps`. */
 const textOf = (migration: Migrations[number]): string => {
   if (typeof migration === "function" || migration["~changes"] === undefined) return "function"
@@ -64,7 +67,7 @@ export const checkSteps = ({ steps }: WithSteps, definition: AnyCollection): voi
   if (steps === undefined) return
   const own = textsOf(definition)
   const at = steps.all.findIndex((text, i) => i < own.length && text !== own[i])
-  if (at < 0) return
+  if (at < 0 || definition.migrations[at] === skippedMigration) return
   const [recorded, defined] = [steps.all[at], own[at]].map((text) => (text === "function" ? "a function" : text))
   const problem = `its migration ${at + 1} was deployed as ${recorded}, but is defined as ${defined}. Restore the deployed migrations in their order, and append the new ones`
   throw new CollectionError("other-shape", problem, { collection: definition.name })
