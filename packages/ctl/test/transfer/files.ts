@@ -15,6 +15,7 @@ export const openFiles = async () => {
   const rowStore = { store, isEmbedded: true }
   return {
     db,
+    store,
     [Symbol.asyncDispose]: db.close,
     exported: async (collection: string, options: Partial<ExportOptions> = {}) => {
       const usual = {

@@ -1,6 +1,8 @@
 /** An import writes no duplicate while a unique index is not filled, or release 0.13 has left it suspended. */
 import { expect, test } from "bun:test"
 import { updateShape, withState } from "../../../database/src/collections/shapes/storedShape.ts"
+import { embeddedLeaseMs } from "../../../database/src/database/leases.ts"
+import { makeDatabase } from "../../../database/src/database/makeDatabase.ts"
 import { collection, unchecked } from "../../../reefkv/src/index.ts"
 import { definition, openFiles } from "./files.ts"
 
@@ -45,6 +47,29 @@ test("an import with a definition fills a new unique index first, and refuses a 
   expect(await files.imported("users", file, options)).toMatch(/^0 stored.*has the same mail/)
   await files.db.dropIndex(plain, "mail")
   expect(await files.imported("users", file, options)).toMatch(/^0 stored.*dropped or not filled/)
+})
+
+test("an import without a definition writes no row behind the last dry run of a migration", async () => {
+  await using files = await openFiles()
+  await files.db.in(users).put([1], { mail: "ada" })
+  const file = (await files.exported("users")).replace("[1]", "[2]").replace("ada", "ADA")
+  let dryRuns = 0
+  const fold = ({ mail }) => {
+    dryRuns += 1
+    return { mail: mail.toLowerCase() }
+  }
+  const newer = collection("users", { key: [Number], value: unchecked(), unique: ["mail"], migrations: [fold] })
+  let imported: ReturnType<typeof files.imported> | undefined
+  const transaction = async (...args) => {
+    if (dryRuns === 2) imported ??= files.imported("users", file)
+    await imported
+    return files.store.transaction(...args)
+  }
+  const store = { ...files.store, close: async () => {}, transaction }
+  await using db = makeDatabase(store, { leaseMs: embeddedLeaseMs, onEvent: () => {} })
+  await db.indexed(newer)
+  expect(await db.in(newer).list().values()).toEqual([{ mail: "ada" }])
+  expect(await imported).toMatch(/^0 stored.*--definition/)
 })
 
 test("an import starts no conversion", async () => {
