@@ -5,6 +5,7 @@ import type { FieldNames } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { hasFields, isSameReference, shownReference } from "../definitions/references.ts"
+import { referenceIn } from "../shapes/storedReferences.ts"
 import { readShape, writeShape } from "../shapes/storedShape.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 
@@ -27,11 +28,11 @@ export const dropReference = async (work: ShapeWork, definition: AnyCollection, 
   await work.shapes.check(definition)
   const parents = await work.store.transaction(async (txn) => {
     const child = await readShape(txn, name)
-    const all = child?.references ?? []
-    const gone = all.filter(
-      (one) => hasFields(one, fields) && !declared.some(({ stored }) => isSameReference(one, stored))
-    )
-    if (child === undefined || gone.length === 0) return []
+    if (child === undefined) return []
+    const all = child.references ?? []
+    const needed = declared.flatMap(({ stored }) => [stored, referenceIn(child, definition, stored)])
+    const gone = all.filter((one) => hasFields(one, fields) && !needed.some((own) => isSameReference(one, own)))
+    if (gone.length === 0) return []
     const kept = all.filter((one) => !gone.includes(one))
     writeShape(txn, name, { ...child, references: unlessEmpty(kept), changes: child.changes + 1 })
     for (const { parent } of gone) {

@@ -208,6 +208,12 @@ test("a reference follows the rename of its field, and is enforced at each step 
   expect([await outcome(db.in(teams).delete(1)), await outcome(db.in(teams).delete(3))]).toEqual(["has-children", "ok"])
 })
 
+test("dropReference keeps a declared reference that is still stored under its old name", async () => {
+  await db.in(users).put(1, { team: 1 })
+  expect(await db.dropReference(clubsWith(), "team")).toBe(false)
+  expect(await outcome(db.in(teams).delete(1))).toBe("has-children")
+})
+
 test("an upgrade that fails in its second dry run leaves the reference under its old name", async () => {
   await db.in(users).put(1, { team: 1 })
   const transaction = async (...args) => {
