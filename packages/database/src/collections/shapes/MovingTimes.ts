@@ -20,6 +20,11 @@ import type { Clock } from "../../time/Clock.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 
 const [secondMs, hourMs] = [1_000, 3_600_000]
+/**
+ * After a wait for the next second has found nothing, a definition waits only for milliseconds for this long. One in
+ * 3,600 stored times in seconds looks like the clock, so a scan would otherwise lose a second for every 3,600 rows.
+ */
+const restMs = 60_000
 
 /** Returns the last version whose rows pass through a function, or -1. Steps cannot read the clock. */
 export const lastFunctionIn = (migrations: Migrations): number =>
@@ -49,6 +54,7 @@ export class MovingTimes {
   private readonly clock: Clock
   /** The definitions whose migrations are known to read the clock. Their rows do not wait, or a repair would crawl. */
   private readonly proven = new WeakSet<AnyCollection>()
+  private readonly restsUntilMs = new WeakMap<AnyCollection, number>()
 
   constructor(clock: Clock) {
     this.clock = clock
@@ -68,10 +74,12 @@ export class MovingTimes {
     const tickMs = Math.max(0, ...new Set(ticks))
     if (tickMs === 0) return undefined
     if (this.proven.has(definition)) return gained[ticks.indexOf(tickMs)]
+    const waitMs = this.clock.nowMs() < (this.restsUntilMs.get(definition) ?? 0) ? 1 : tickMs
     // One more millisecond, because a timer can end that much before the clock shows its time.
-    return hold(this.clock.pause(tickMs - (toMs % tickMs) + 1)).then(() => {
+    return hold(this.clock.pause(waitMs - (toMs % waitMs) + 1)).then(() => {
       const path = differencesOf(first, migrate()).find((one) => hasNearTime(valueAt(first, one)))
       if (path !== undefined) this.proven.add(definition)
+      else if (waitMs === secondMs) this.restsUntilMs.set(definition, this.clock.nowMs() + restMs)
       return path
     })
   }

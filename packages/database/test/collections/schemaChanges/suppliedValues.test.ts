@@ -110,3 +110,18 @@ test.each([
   for (let i = 0; i < 3; i++) expect((await table.get(1)).trial.ends).toEqual(make({ joined }))
   expect(pauses).toHaveLength(1)
 })
+
+test("stored times in seconds delay the reads of a collection by at most a second in a minute", async () => {
+  const { own, pauses } = timed()
+  // Each of these times looks like the clock just when it is read.
+  const rows = Array.from({ length: 20 }, (_, at) => [at + 1, { ends: Math.floor(joined / 1_000) + 3_600 + at }])
+  await own.in(users(unchecked())).putMany(rows)
+  const table = own.in(
+    users(unchecked(), { migrations: [adding((row) => row.ends ?? Math.floor(Date.now() / 1_000))] })
+  )
+  for (const [key, { ends }] of rows) expect((await table.get(key)).trial).toEqual({ ends })
+  expect(pauses.reduce((sum, ms) => sum + ms)).toBeLessThan(1_000)
+  await own.in(users(unchecked())).put(1, {})
+  await world.clock.pause(60_000)
+  await expect(table.get(1)).rejects.toMatchObject({ reason: "invalid-value" })
+})
