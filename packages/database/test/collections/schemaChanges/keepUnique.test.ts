@@ -104,6 +104,32 @@ test.each(["goes on", "is killed"])(
   }
 )
 
+test("the end of the check does not undo a change of the shape by another program", async () => {
+  let dryRuns = 0
+  const counting = rows({ migrations: [(row) => (++dryRuns > 0 ? toNumber(row) : row)] })
+  const further = rows({ migrations: [toNumber, toNumber].map((up) => ({ up, keeps: ["email"] })) })
+  const own = stepping(() => dryRuns === 2 && db.in(further).put(2, { email: "bob" }))
+  expect(await reasonOf(own.in(counting).put(3, { email: "eve" }))).toBe("other-shape")
+  expect((await shape()).migrations).toBe(2)
+})
+
+test("a duplicate can be corrected after a killed check has left both programs locked out", async () => {
+  let dryRuns = 0
+  const counting = rows({ migrations: [(row) => (++dryRuns > 0 ? { email: row.email.toLowerCase() } : row)] })
+  const table = world.process().in(older)
+  const own = stepping(async () => {
+    if ((await shape()).downgradingTo !== undefined) throw new Error("killed")
+    if (dryRuns > 0) await table.put(2, { email: "ADA" })
+  })
+  await reasonOf(own.indexed(counting))
+  await world.clock.pause(11_000)
+  for (const one of [older, folding]) expect(await reasonOf(db.in(one).delete(2))).toBe("other-shape")
+  expect(await reasonOf(db.indexed(folding))).toBe("taken")
+  await db.in(folding).delete(2)
+  await db.indexed(folding)
+  expect(await reasonOf(db.in(folding).insert(2, { email: "ada" }))).toBe("taken")
+})
+
 test("a write times out during a long dry run, which continues", async () => {
   const own = stepping(() => world.clock.pause(400), { timeoutMs: 1_000 })
   await expect(own.in(newer).put(2, { email: "bob" })).rejects.toThrow("writes wait until all rows are checked")
