@@ -62,7 +62,7 @@ const growing: Array<Case> = [
   ...["0.14", "TiKV"].flatMap((servers) =>
     [guests, "all read a row that changes once"].map((crowd) => ({ ...alone, crowd, servers }))
   )
-].map((one) => ({ ...one, callers: 1_000 }))
+].map((one) => ({ ...one, callers: crowds[one.crowd].manyCallers ?? 1_000 }))
 const isRequired = ({ clients, crowd, layout, servers }: Case) =>
   crowd === guests && clients === 1 && layout === alone.layout && servers === alone.servers
 

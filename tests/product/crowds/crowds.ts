@@ -47,6 +47,8 @@ export interface Crowd {
   /** How many callers must commit one after the other. */
   readonly turns: (callers: number) => number
   readonly runsMax: number
+  /** The larger of the two sizes whose requests are compared, if it is not 1,000. */
+  readonly manyCallers?: number
 }
 
 export const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
@@ -135,7 +137,9 @@ export const crowds: Record<string, Crowd> = {
     other: { times: always, write: changeSettings },
     results: (callers) => upTo(callers).map((i) => Math.floor(i / products)),
     turns: (callers) => callers / products,
-    runsMax: 6
+    runsMax: 6,
+    // In four clients, a caller sends 12 requests in a crowd of up to 200, and 15 or 16 in one of 400 to 2,000.
+    manyCallers: 2_000
   },
   "all read a busy row, and three insert after a count": {
     read: afterSettings(intoRange("count", seats)),
