@@ -220,6 +220,23 @@ describe("a Date that is compared with", () => {
     expect(failure).toMatch(/^invalid-argument.*compared with a Date.*date.getTime\(\)/)
   })
 
+  test.each([
+    "select _key from orders where $ >= coalesce(#, 0)",
+    "select _key from orders where $ >= coalesce(#, $)",
+    "select _key from orders where $ >= (select #)",
+    "with bound(since) as (select #) select _key from orders, bound where $ >= since"
+  ])("a day or a number keeps these rules if an expression passes it on: %s", async (text) => {
+    const keysFor = (column, bound) => run(`${text.replaceAll("$", column)} order by 1`, bound)
+    expect(await keysFor("day", march)).toEqual([1, 2])
+    expect(await failureOf(keysFor("ms", march))).toContain("compared with a Date")
+    expect(await keysFor("ms", march.getTime())).toEqual([1, 2])
+  })
+
+  test("text in the spelling of a Date keeps its index if an expression passes the Date on", async () => {
+    const plan = await run("explain query plan select _key from plain where iso >= coalesce(#, '')", march)
+    expect(plan.join()).toContain("SEARCH")
+  })
+
   test("a number is refused in a list and through Drizzle, where a day has the right rows", async () => {
     expect(await failureOf(run("select 1 from orders where ms in (#)", [march]))).toContain("compared with a Date")
     const { t } = tablesOf({ t: { collection: orders, columns: { loose: "any", untyped: "any" } } })

@@ -4,7 +4,7 @@ import { cellOf, isDate } from "./cells.ts"
 import { conversions, numberRefusal } from "./conversions.ts"
 import { isList } from "./parameters.ts"
 import type { Cell } from "./protocol.ts"
-import { isSqliteTime, type Value } from "./text/operands.ts"
+import { isNumber, isSqliteTime, type Value } from "./text/operands.ts"
 import { conversionFor, nameOf } from "./text/plan.ts"
 
 /** Spells a Date like the result of `date()` or `datetime()`. It keeps all parts that are not zero. */
@@ -16,8 +16,7 @@ const inSqliteSpelling = (iso: string, { type }: Value): string => {
 
 /** Throws if a Date is compared with a number. SQLite would take its text as greater than any number. */
 export const refuseDateForNumber = (value: unknown, other: Value): void => {
-  if ((other.type === "number" || other.type === "integer" || other.type === "bigint") && isDate(value))
-    throw errorIn("sql", numberRefusal(nameOf(other)))
+  if (isNumber(other) && isDate(value)) throw errorIn("sql", numberRefusal(nameOf(other)))
 }
 
 /** `value` is the parameter as the caller gave it, and `cell` is its ordinary conversion. */

@@ -37,9 +37,12 @@ export const orderCalls = (orders: ReadonlyArray<Order>): Array<Call> => {
   ]
 }
 
-/** A computed operand can have any spelling, and has no index to lose. */
+/** A computed operand can have any spelling, and has no index to lose. One that passes a Date on has its spelling. */
 const mayBeSpelledOtherwise = (operand: Operand): boolean =>
-  (operand.literal === undefined && operand.type !== "null" && sourcesOf(operand).length === 0) ||
+  (operand.literal === undefined &&
+    operand.type !== "null" &&
+    !operand.passed?.length &&
+    sourcesOf(operand).length === 0) ||
   sourcesOf(operand).some((column) => contentsOf(column).hasOtherSpelling)
 
 /**

@@ -3,7 +3,7 @@
  * leaves syntax errors to SQLite.
  */
 import { valueOfCall, valueOfCast } from "./functions.ts"
-import { arithmeticOf, type Operand, oneOf, type Uses, type Value } from "./operands.ts"
+import { arithmeticOf, type Operand, oneOf, referenceTo, type Uses, type Value } from "./operands.ts"
 import { isQuery, isSyntax, isWord, type Token, type Tokens } from "./tokens.ts"
 
 export interface Context {
@@ -204,10 +204,10 @@ export class Expressions {
   private reference(first: Token): Partial<Operand> {
     const path = [first.text]
     while (this.take(".")) path.push(this.tokens[this.at++]?.text ?? "")
-    const { column, sources, type } = this.context.resolve(path.at(-1)!, path.at(-2))
-    if (path.length > 1) return { column, sources, type }
-    const constant = first.isQuoted || column !== undefined ? undefined : constants.get(first.text)
-    return constant ?? { column, sources, type, word: first.text }
+    const value = referenceTo(this.context.resolve(path.at(-1)!, path.at(-2)))
+    if (path.length > 1) return value
+    const constant = first.isQuoted || value.column !== undefined ? undefined : constants.get(first.text)
+    return constant ?? { ...value, word: first.text }
   }
 
   private call({ offset, text: name }: Token, inner: Tokens): Value {

@@ -4,7 +4,7 @@
  */
 import { quoted } from "../names.ts"
 import { type Context, Expressions } from "./Expressions.ts"
-import { type Operand, oneOf, type Sorted, type Span, type Uses, type Value } from "./operands.ts"
+import { type Operand, oneOf, referenceTo, type Sorted, type Span, type Uses, type Value } from "./operands.ts"
 import { isQuery, isSyntax, isWord, splitAt, splitAtCommas, type Tokens } from "./tokens.ts"
 
 export interface Relation {
@@ -19,9 +19,6 @@ const ofJsonEach: Relation = {
   isComplete: true
 }
 const clauseWords = ["select", "values", "from", "where", "group", "having", "window", "order", "limit"]
-
-/** Drops what describes the text of an expression, because a reference to its column has another text. */
-const referenceTo = ({ column, sources, type }: Value): Value => ({ column, sources, type })
 
 const valueIn = ({ columns }: Relation, name: string | undefined): Value | undefined =>
   name === undefined ? undefined : columns.find(([one]) => one === name)?.[1]

@@ -26,6 +26,8 @@ export interface Order extends Omit<Sorted, "value" | "operand"> {
 /** A comparison of parameters with text or untyped values. It compares times if one of the parameters is a Date. */
 export interface TextComparison {
   readonly parameters: ReadonlyArray<number>
+  /** The parameters that the other operands pass on. Those operands are converted in their place. */
+  readonly passed: ReadonlyArray<number>
   readonly operands: ReadonlyArray<Operand>
   readonly isRange: boolean
 }
@@ -58,5 +60,6 @@ export const textComparisonsOf = ({ comparisons }: Uses): ReadonlyArray<TextComp
   comparisons.filter(comparesText).flatMap(({ isRange, operands }) => {
     const parameters = operands.flatMap(parametersOf)
     const others = operands.filter((one) => one.parameter === undefined && one.start < one.end)
-    return parameters.length === 0 ? [] : { parameters, operands: others, isRange }
+    const passed = others.flatMap((one) => one.passed ?? [])
+    return parameters.length + passed.length === 0 ? [] : { parameters, passed, operands: others, isRange }
   })

@@ -18,6 +18,8 @@ export interface Value {
   readonly column?: Column | undefined
   /** Set if the value is one of several operands: all columns whose cells it can be, whatever their types. */
   readonly sources?: ReadonlyArray<Column> | undefined
+  /** The parameters that the value passes on, as `coalesce(?, 0)` or the column of a subquery does. */
+  readonly passed?: ReadonlyArray<number> | undefined
 }
 
 /** Offsets in the statement's text. */
@@ -71,6 +73,8 @@ export interface Uses {
 
 export const isSqliteTime = ({ type }: Value): boolean => type === "day" || type === "seconds" || type === "subseconds"
 
+export const isNumber = ({ type }: Value): boolean => type === "number" || type === "integer" || type === "bigint"
+
 export const isDate = ({ type }: Value): boolean => type === "date" || type === "mixed date"
 
 export const parametersOf = ({ count = 1, parameter }: Pick<Operand, "count" | "parameter">): Array<number> =>
@@ -78,10 +82,19 @@ export const parametersOf = ({ count = 1, parameter }: Pick<Operand, "count" | "
 
 export const sourcesOf = ({ column, sources }: Value): ReadonlyArray<Column> => sources ?? (column ? [column] : [])
 
+const passedBy = (value: Value & Partial<Operand>): ReadonlyArray<number> => value.passed ?? parametersOf(value)
+
+/** Drops what describes the text of an expression, because a reference to its column has another text. */
+export const referenceTo = (value: Value): Value => {
+  const { column, sources, type } = value
+  return { column, passed: passedBy(value), sources, type }
+}
+
 /** The value of an expression that returns one of several operands, such as `coalesce`, `case` or `union`. */
 export const oneOf = (choices: ReadonlyArray<Value & Partial<Operand>>): Value => ({
   ...commonValueOf(choices),
-  sources: [...new Set(choices.flatMap(sourcesOf))]
+  sources: [...new Set(choices.flatMap(sourcesOf))],
+  passed: [...new Set(choices.flatMap(passedBy))]
 })
 
 const commonValueOf = (choices: ReadonlyArray<Value & Partial<Operand>>): Value => {

@@ -5,7 +5,16 @@
 import { type Conversion, plainValueAdvice } from "../conversions.ts"
 import type { Call } from "../rewrites.ts"
 import { type Order, ordersOf, type TextComparison, textComparisonsOf } from "./exactness.ts"
-import { type Comparison, isDate, isSqliteTime, type Operand, parametersOf, type Uses, type Value } from "./operands.ts"
+import {
+  type Comparison,
+  isDate,
+  isNumber,
+  isSqliteTime,
+  type Operand,
+  parametersOf,
+  type Uses,
+  type Value
+} from "./operands.ts"
 
 export interface Plan {
   /** Why the statement is refused, whatever its parameters are. */
@@ -14,6 +23,8 @@ export interface Plan {
   readonly calls: Array<Call>
   /** For each compared parameter, the value with which it is compared. */
   readonly compared: Map<number, { readonly other: Value }>
+  /** The parameters that an expression passes on to a comparison with a number, each with that number. */
+  readonly passedToNumbers: Map<number, Value>
   readonly orders: ReadonlyArray<Order>
   readonly textComparisons: ReadonlyArray<TextComparison>
 }
@@ -74,6 +85,8 @@ const planComparison = (plan: Plan, comparison: Comparison): void => {
   for (const operand of operands) {
     if (isRange && hasQuotes(operand)) plan.refusal ??= orderRefusal(operand)
     if (json !== undefined) planAgainstJson(plan, json, operand)
+    if (operand !== leader && isNumber(leader))
+      for (const index of operand.passed ?? []) plan.passedToNumbers.set(index, leader)
     if (operand.parameter !== undefined) {
       for (const index of parametersOf(operand)) plan.compared.set(index, { other: leader })
     } else if (conversion === "date" || conversion === "label") {
@@ -90,6 +103,7 @@ export const planOf = (uses: Uses): Plan => {
   const plan: Plan = {
     calls: [],
     compared: new Map(),
+    passedToNumbers: new Map(),
     orders: ordersOf(uses),
     textComparisons: textComparisonsOf(uses)
   }
