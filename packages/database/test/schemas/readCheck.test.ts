@@ -69,6 +69,7 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
   const card = object({ is: literal("card"), last4: number })
   const cash = object({ is: literal("cash") })
   const iban = object({ is: literal("iban"), last4: string })
+  const versioned = (version, fields) => object({ is: literal("card"), version: literal(version), ...fields })
 
   test.each([
     ["text for a date", date, "2099-01-01", "field"],
@@ -81,6 +82,8 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     ["an element", array(object({ n: number })), [{ n: 1 }, { n: "2" }], "field.1.n"],
     ["a value of a record", record(number), { a: 1, b: "2" }, "field.b"],
     ["a member of a union", union([card, cash]), { is: "card", last4: "1" }, "field.last4"],
+    ["a known version", union([versioned(1, { n: number }), cash]), { is: "card", version: 1 }, "field.n"],
+    ["a missing version", union([versioned(1, {}), cash]), { is: "card" }, "field.version"],
     ["a missing tag", union([card, cash]), { last4: 1 }, "field.is"]
   ])("%s is a mismatch", (_, field, stored, path) => {
     for (const row of [
@@ -108,6 +111,14 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
       { is: "cash" },
       { is: "iban", last4: "" }
     ],
+    [
+      "a union gets a member with a known tag and a second one",
+      union([versioned(1, { last4: number }), cash]),
+      union([versioned(1, { last4: number }), cash, versioned(2, { token: string })]),
+      { is: "card", version: 1, last4: 1 },
+      { is: "card", version: 2, token: "" }
+    ],
+    ["a union of objects gets a text", union([card, cash]), union([card, cash, string]), { is: "cash" }, "none"],
     ["a tagged object becomes a union", card, union([card, iban]), { is: "card", last4: 1 }, { is: "iban", last4: "" }],
     ["a union without a tag is extended", union([string, a]), union([string, a, b]), { a: 1 }, { b: "b" }],
     ["null is allowed", number, nullable(number), 1, null],
@@ -154,6 +165,22 @@ test.each([
   ["a violated constraint", z.email(), "a"]
 ])("%s is no mismatch", (_, field, stored) => {
   expect(readCheckOf(z.object({ field }))({ field: stored })).toBeUndefined()
+})
+
+test("an instance of an error class is read and checked like an object", async () => {
+  class Declined extends S.TaggedError()("Declined", { code: S.Number }) {}
+  const value = S.toStandardSchemaV1(S.Struct({ error: Declined }))
+  const table = db.in(versions()(value))
+  await table.put(1, { error: { _tag: "Declined", code: 1 } })
+  expect((await table.get(1)).error.code).toBe(1)
+  const error = Object.assign(new Error(), { _tag: "Declined" })
+  expect(readCheckOf(value)({ error })?.path).toEqual(["error", "code"])
+})
+
+test("a missing field does not read as null if valibot's default replaces null", () => {
+  const checked = (field, row = {}) => readCheckOf(v.object({ field }))(row)?.found ?? row
+  expect(checked(v.nullable(v.number(), 5))).toBe("undefined")
+  expect(checked(v.nullable(v.number(), null))).toEqual({ field: null })
 })
 
 test("sets, maps, tuples and recursive schemas are checked", () => {

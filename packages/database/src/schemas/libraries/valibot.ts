@@ -1,6 +1,6 @@
 /** Reads valibot schemas. Source: valibot.dev/api, the properties of each schema. */
 import { anyOfType, anything, nodeOf } from "../tree/nodeOf.ts"
-import type { SchemaNode, Stated } from "../tree/SchemaNode.ts"
+import { formOf, type SchemaNode, type Stated } from "../tree/SchemaNode.ts"
 import {
   around,
   called,
@@ -67,8 +67,12 @@ const wrapperOf = (kind: string, node: Node, inner: SchemaNode): Stated => {
     case "exact_optional":
     case "undefinedable":
       return { ...wrapper, accepts: [undefined], adds: [absent] }
-    case "nullable":
-      return { ...wrapper, accepts: [null], adds: [anyOfType("null")] }
+    case "nullable": {
+      // A default replaces null, unless it is null or a function that may return null.
+      const staysNull = (node["default"] ?? null) === null || typeof node["default"] === "function"
+      const ofNull = staysNull ? anyOfType("null") : formOf({ type: "not required", absent: "null" })
+      return { ...wrapper, accepts: [null], adds: [ofNull] }
+    }
     case "nullish":
       return { ...wrapper, accepts: [null, undefined], adds: [anyOfType("null"), absent] }
     case "non_optional":

@@ -184,6 +184,14 @@ const onlyFilling =
   (value: A): undefined =>
     void check(value)
 
+/** Returns whether an enum or a literal of the object has an unknown value of its type. */
+const hasUnknownLiteral = ({ fields }: Form, value: Fields): boolean =>
+  fields.values().some(({ name, node }) => {
+    const literals = literalsIn(orElse(() => node.outputs, [])) ?? []
+    const part = value[name]
+    return part !== null && !literals.includes(part) && literals.some((one) => typeof one === typeof part)
+  })
+
 /**
  * A member of a union is checked if a tag selects it. Any other object may be of a newer member, so only a whole row or
  * message must have the fields that all members require.
@@ -194,12 +202,17 @@ const objectsCheckOf = (objects: Side, isUnion: boolean, isRoot: boolean): Field
   const common = commonCheckOf(objects, true)
   if (tag === undefined)
     return isRoot ? common : onlyFilling(objects.length === 1 ? fieldsCheckOf(objects[0]!) : common)
+  const ofNewerMember = isRoot ? commonCheckOf(objects, false) : passes
   const members = new Map<unknown, FieldsCheck>()
   for (const object of objects) {
-    const check = fieldsCheckOf(object)
+    const ofFields = fieldsCheckOf(object)
+    // A newer member can share the tag, and differ in a second one, such as a version.
+    const check: FieldsCheck = (value) => {
+      const mismatch = ofFields(value)
+      return mismatch !== undefined && hasUnknownLiteral(object, value) ? ofNewerMember(value) : mismatch
+    }
     for (const literal of literalsIn(object.fields.get(tag)?.node.outputs) ?? []) members.set(literal, check)
   }
-  const ofNewerMember = isRoot ? commonCheckOf(objects, false) : passes
   return (value) => (members.get(value[tag]) ?? (value[tag] === undefined ? common : ofNewerMember))(value)
 }
 
@@ -226,8 +239,10 @@ const checkOf = (outputs: Side, isRoot: boolean): ReadCheck => {
     const found = broadTypeOf(basicTypeOf(value))
     const ofType = checksByType.get(found)
     if (ofType !== undefined) return ofType(value)
-    if (isUnion && value !== undefined) return undefined
-    return takesAnyObject && typeof value === "object" ? objectCheck?.(value as Fields) : { path: [], expected, found }
+    if ((isUnion || objects.length > 1) && value !== undefined) return undefined
+    // An instance of an error class of Effect is stored as an Error with its fields.
+    const isObject = objectCheck !== undefined && (found === "object" || (takesAnyObject && typeof value === "object"))
+    return isObject ? objectCheck(value as Fields) : { path: [], expected, found }
   }
   const defaults = outputs.flatMap(({ make }) => make ?? [])
   if (defaults.length === 0) return check
