@@ -234,6 +234,20 @@ test.each([
   expect(await table.find({}, { from: { expiresAt: now } }).count()).toBe(1)
 })
 
+test("find fails at a wrong type that an index sorts after the right one", async () => {
+  const [define, options] = [versions(), { index: ["expiresAt"] }]
+  await db.in(define(coupon(z.number()), options)).put(1, { shop: "a", expiresAt: 2099 })
+  const valid = db.in(define(coupon(z.string()), options)).find({}, { from: { expiresAt: "3000" } })
+  await expect(valid.count()).rejects.toMatchObject({ reason: "invalid-value", field: "expiresAt" })
+})
+
+test("a row with an unknown tag needs the fields that all members require", () => {
+  const member = (is) => z.object({ is: z.literal(is), name: z.string() })
+  const check = readCheckOf(z.union([member("a"), member("b")]))
+  expect(check({ is: "c", name: "" })).toBeUndefined()
+  expect(check({ is: "c" })?.path).toEqual(["name"])
+})
+
 test("a find by the second field of an index neither returns nor deletes a row of the wrong type", async () => {
   const [define, options] = [versions(), { index: [["shop", "expiresAt"]] }]
   await db.in(define(coupon(z.string()), options)).put(1, { shop: "a", expiresAt: "2099-01-01" })
