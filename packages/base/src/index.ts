@@ -28,6 +28,7 @@ export {
   createEmptyFile,
   ensureFile,
   ensureFolder,
+  inheritFromModel,
   inheritOwner,
   inheritRights,
   isRoot,

@@ -77,6 +77,40 @@ describe.skipIf(process.geteuid?.() !== 0)("as root (skipped otherwise)", () => 
     60_000
   )
 
+  /** The owner and mode of the source, and the mode of the target if that exists and belongs to root. */
+  const copies = {
+    "from an open volume": [0, 0o777],
+    "to an open volume": [service, 0o700, 0o777],
+    "from a volume of root": [0, 0o755],
+    "to a volume with the sticky bit": [service, 0o700, 0o1777],
+    "to a volume of a group": [service, 0o700, 0o775]
+  }
+  test.each(sampleOf(Object.entries(copies), (_, at) => at < 2))(
+    "a copy of a service's private data %s is private, and belongs to the service",
+    async (_, [owner, mode, targetMode]) => {
+      const source = mkdtempSync(join(root, "volume-"))
+      await (await open(source)).close()
+      for (const path of pathsIn(source)) give(path, service, 0o700)
+      give(source, owner, mode)
+      for (const command of [
+        ["--data", source, "salvage"],
+        ["convert", "--engine", "rocksdb", source]
+      ]) {
+        const target = `${source}.${command[0]}`
+        if (targetMode !== undefined) {
+          mkdirSync(target)
+          give(target, 0, targetMode)
+        }
+        await ctl(...command, target)
+        const [top, ...inner] = pathsIn(target).map(rightsOf)
+        const [folder, file] = [700, 600].map((rights) => `${service}:${service} ${rights}`)
+        expect(top).toBe(targetMode === undefined ? folder : `0:0 ${targetMode.toString(8)}`)
+        expect(new Set(inner)).toEqual(new Set([folder, file]))
+      }
+    },
+    60_000
+  )
+
   test("an existing target that the source's owner could not use is refused, and keeps its rights", async () => {
     const [source, target] = [1, 2].map(() => mkdtempSync(join(root, "volume-")))
     give(source, service, 0o700)

@@ -89,14 +89,24 @@ const passesOnToOthers = (directory: string, mode: number): boolean =>
 export const modeFrom = (directory: string, { mode }: Stats): number =>
   passesOnToOthers(directory, mode) ? mode : withoutOthers(mode)
 
+/** The directories whose new entries inherit from another directory. It has one entry for each running copy. */
+const models = new Map<string, string>()
+
+/** Makes the new entries of `directory` inherit the rights of `model` instead, until the returned function is called. */
+export const inheritFromModel = (directory: string, model: string): (() => void) => {
+  models.set(resolve(directory), model)
+  return () => void models.delete(resolve(directory))
+}
+
 /**
  * Returns the access rights that a new entry of `directory` should get. In a directory with the sticky bit, such as
  * /tmp, the entry stays private to its creator.
  */
 const rightsIn = (directory: string, own: Stats): Rights => {
-  const found = statSync(directory)
+  const model = models.get(resolve(directory)) ?? directory
+  const found = statSync(model)
   return (found.mode & stickyBit) === 0
-    ? { uid: found.uid, gid: found.gid, mode: modeFrom(directory, found) }
+    ? { uid: found.uid, gid: found.gid, mode: modeFrom(model, found) }
     : { uid: own.uid, gid: own.gid, mode: 0o700 }
 }
 

@@ -240,7 +240,7 @@ export const convertDirectory = Effect.fnUntraced(function* (given: ConvertOptio
     // take minutes.
     if (markers.copies === undefined) yield* unchanged
     const onTarget = (work: () => void) => changeFiles(`cannot convert into ${target}`, work)
-    yield* onTarget(() => createTarget(source, target))
+    yield* createTarget(source, target, `cannot convert into ${target}`)
     const copies = plan.map(({ factory, part }) => ({ name: part.name, kind: factory.kind }))
     yield* markTarget(options, copies, id)
     const names = parts.map(({ name }) => name)

@@ -125,7 +125,7 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
     if (existsSync(target) && namesInPart(target).length > 0) throw new Error("it is not empty; choose a new directory")
   })
   const stores = yield* openSource(source, apiVersion)
-  if (isRoot()) yield* changeFiles(`cannot salvage into ${target}`, () => createTarget(source, target))
+  if (isRoot()) yield* createTarget(source, target, `cannot salvage into ${target}`)
   const stage = yield* openStage(target, () => {})
   if (stage === undefined) return yield* refusal(`another program has created a database in ${target}`)
   yield* stage.clear
