@@ -38,12 +38,12 @@ const accepts = async (member: SchemaNode, value: unknown): Promise<boolean> => 
 }
 
 /**
- * Returns the nodes that read the value: one, or the sides of an intersection. Returns undefined if a function or a
- * fallback gets the value first.
+ * Returns the nodes that read the value: one, or the sides of an intersection. Returns undefined if a function may
+ * get the value first, or if no member of a union takes it.
  */
 const readersOf = async (node: SchemaNode, value: unknown): Promise<ReadonlyArray<SchemaNode> | undefined> => {
-  const { from, mayRepair, members, type }: Form = node.form
-  if (mayRepair) return undefined
+  const { from, hasTransform, mayRepair, members, type }: Form = node.form
+  if (mayRepair && hasTransform) return undefined
   const inner = from ?? members
   if (inner === undefined) return [node]
   if (from === undefined && type === "union") {

@@ -38,6 +38,7 @@ const parts = {
   transformed: [untagged.transform((one) => ({ ...one })), good, bad, "b"],
   transformedFirstMatch: [z.union([item, longer]).transform(withSum), good, whole, "b"],
   transformedSecondMatch: [z.union([longer, item]).transform(withSum), whole, bad, "b"],
+  transformedFallback: [z.union([longer, item]).catch(good).transform(withSum), whole, bad, "b"],
   transformedMembers: [z.union([longer.transform(withSum), item.transform(withSum)]), whole, bad, "b"],
   inTransformed: [z.array(z.union([longer, item])).transform((all) => all.map(withSum)), [whole], [good, bad], "1.b"],
   transformedSide: [
