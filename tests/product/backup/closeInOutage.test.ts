@@ -1,6 +1,7 @@
 /** While the archive is unreachable, `close` fails if the archive lacks an acknowledged write, and only then. */
 import { describe, expect, test } from "bun:test"
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { open as openAsTool } from "../../../packages/embedded/src/index.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
 import { ciOrHunt, sampleOf } from "../../../scripts/sample.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
@@ -90,6 +91,24 @@ describe.each(sampleOf(Object.entries(writes), (_, at) => at < 2))("%s", (name, 
     timeoutMs
   )
 })
+
+// A tool leaves the backup's report alone, and its raw write needs no timestamp.
+test.each(["stays", "is killed"])(
+  "a complete close does not cover the write of a tool that %s",
+  async (end) => {
+    await using files = makePrograms()
+    const { cutOff, db, directory, options } = await setUp(files)
+    const staying = end === "stays" ? await openAsTool(directory) : undefined
+    await db.close()
+    cutOff()
+    const tool = staying ?? (await openAsTool(directory))
+    await tool.put("k", "2")
+    if (end === "is killed") cpSync(directory, files.at("killed"), { recursive: true })
+    await tool.close()
+    await expect((await open(staying ? directory : files.at("killed"), options)).close()).rejects.toThrow(lacking)
+  },
+  timeoutMs
+)
 
 test(
   "a complete close does not cover another archive, or an archive that is then found empty",

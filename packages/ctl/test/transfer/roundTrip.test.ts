@@ -141,6 +141,18 @@ describe("a copy equals its source", () => {
   test("if a text is empty", () =>
     checkCopies(texts, (db) => db.in(texts).putMany(Object.entries({ a: "", b: "dark" }))))
 
+  test("if a field is a Buffer in only some rows", async () => {
+    await using from = await openFiles()
+    const rows = [Buffer.from([1]), new Uint8Array([2]), Buffer.from([3])].map((a) => ({ a, b: Buffer.from(a) }))
+    await from.db.in(anyFields).putMany(rows.entries())
+    await using to = await openFiles()
+    const options = { format: "csv", definition: module } as const
+    expect(await to.imported("anyFields", await from.exported("anyFields", options), options)).toBe(3)
+    // `expect` takes a Buffer and a Uint8Array with the same bytes for equal.
+    const withClasses = (all) => all.map((row) => [row, Object.values(row).map(Buffer.isBuffer)])
+    expect(withClasses(await to.db.in(anyFields).list().values())).toEqual(withClasses(rows))
+  })
+
   test("if every row with a serial id was deleted", () =>
     checkCopies(orders, async (db) => {
       await db.in(orders).delete((await db.in(orders).create({ name: "", code: null })).id)
