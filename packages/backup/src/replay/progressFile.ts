@@ -1,7 +1,7 @@
 /**
  * Saves the progress of a manual backup's restore in a local file. It is used with `--progress-dir`, and to continue
- * a restore that an early release has begun. The file has JSON lines: the plan, then a line for each finished part. A line that a crash
- * has truncated is ignored.
+ * a restore that an early release has begun. The file has JSON lines: the plan, then a line for each finished part. A
+ * line that a crash has truncated is ignored.
  */
 import { constants, open, readFile, rm } from "node:fs/promises"
 import { dirname } from "node:path"
