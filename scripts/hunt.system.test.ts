@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSyn
 import { getPriority, tmpdir } from "node:os"
 import { join } from "node:path"
 import { awaitCondition } from "../packages/node/src/testing/awaitCondition.ts"
+import { hasCommit, previousRelease } from "../tests/product/releases/checkout.ts"
 import type { Job } from "./hunt/Job.ts"
 import { readResults } from "./hunt/record.ts"
 import { runJob } from "./hunt/runJob.ts"
@@ -107,6 +108,21 @@ test("the command exits with 1 after a failure, repeats its seed, and then draws
   expect(codes).toEqual([1, 0, 0])
   expect(repeat.seed).toBe(failure.seed)
   expect(next.seed).not.toBe(failure.seed)
+})
+
+test.skipIf(!hasCommit(previousRelease.commit))("the command installs the previous release for its tests", async () => {
+  // A file in place of the cache makes the install fail at once, so this test downloads nothing.
+  const cache = join(folder, "cache")
+  writeFileSync(cache, "")
+  const args = ["--record", join(folder, "installs"), "--minutes", "0.001", "packages/wire/test/keys/keys.test.ts"]
+  const hunt = Bun.spawn([process.execPath, "scripts/hunt.ts", ...args], {
+    cwd: root,
+    env: { TEST_EXECUTABLE: "", ...process.env, XDG_CACHE_HOME: cache },
+    stdout: "ignore",
+    stderr: "pipe"
+  })
+  expect(await hunt.stderr.text()).toContain(join(cache, "reefkv-releases"))
+  expect(await hunt.exited).toBe(0)
 })
 
 test.skipIf(!canHaveOwnNetwork())("only a job that installs is in the machine's network", async () => {

@@ -14,6 +14,7 @@ import { failureLines, listLines, resultLine, summaryLines } from "./hunt/print.
 import { readResults, saveResult } from "./hunt/record.ts"
 import { runJob } from "./hunt/runJob.ts"
 import { runJobs } from "./hunt/schedule.ts"
+import { installReleases } from "./installReleases.ts"
 import { canHaveOwnNetwork } from "./runTests.ts"
 import { inheritOrBuildTestExecutable } from "./testExecutable.ts"
 import { root } from "./tiers.ts"
@@ -34,6 +35,8 @@ const hunt = async (jobs: ReadonlyArray<Job>, options: Options): Promise<number>
   const { limitSeconds, recordFolder } = options
   mkdirSync(recordFolder, { recursive: true })
   const executable = await inheritOrBuildTestExecutable()
+  // A test in its own network cannot install the previous release. If the install fails, the tests that need it fail.
+  if (jobs.some(({ isOnline, kind }) => kind === "test" && !isOnline)) await installReleases()
   // The jobs are in sessions of their own, which the terminal's signals do not reach.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interruption.abort())
   const scratch = mkdtempSync(join(tmpdir(), "reefkv-hunt-"))
