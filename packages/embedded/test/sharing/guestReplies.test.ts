@@ -1,7 +1,7 @@
 /** The replies to the guests of a directory count against the memory for replies. */
 import { expect, test } from "bun:test"
 import { Duplex } from "node:stream"
-import { decode, encode, kvrpcpb, ReplyMemory, tikvpb } from "@reefkv/wire"
+import { decode, encode, kvrpcpb, RELEASE, ReplyMemory, tikvpb } from "@reefkv/wire"
 import { Effect, References } from "effect"
 import { openHost } from "../../src/host/Host.ts"
 import { WriteGate } from "../../src/host/WriteGate.ts"
@@ -75,7 +75,7 @@ test("a frozen guest holds only its share, and is disconnected only when another
       const frame = ({ body, kind }) =>
         kind === Kind.reply && answers.push(decode(tikvpb.BatchCommandsResponse_Response, body))
       const link = new Link(pair.guest, { frame, writable() {}, ended() {} })
-      link.send(Kind.hello, 0, 0, encodeJson({ protocol }))
+      link.send(Kind.hello, 0, 0, encodeJson({ protocol, release: RELEASE }))
       const ask = (cmd) => link.send(Kind.batched, part, 1, encode(tikvpb.BatchCommandsRequest_Request, { cmd }))
       const get = (count: number) => {
         for (let i = 0; i < count; i++) ask({ case: "rawGet", value: kvrpcpb.RawGetRequest.create({ context, key }) })
