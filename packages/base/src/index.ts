@@ -32,6 +32,7 @@ export {
   inheritOwner,
   inheritRights,
   isRoot,
+  keepFromOthers,
   keepRights,
   keepRightsAsRoot,
   modeFrom,

@@ -111,6 +111,17 @@ describe.skipIf(process.geteuid?.() !== 0)("as root (skipped otherwise)", () => 
     60_000
   )
 
+  test("a backup into a folder that is open to all users is closed to them", async () => {
+    const [source, folder] = [1, 2].map(() => mkdtempSync(join(root, "volume-")))
+    await (await open(source)).close()
+    give(folder, 0, 0o777)
+    await ctl("--data", source, "put", "k", "v")
+    await ctl("--data", source, "backup", folder)
+    const [top, ...inner] = pathsIn(folder)
+    expect(rightsOf(top)).toBe("0:0 777")
+    expect(new Set(inner.map((path) => lstatSync(path).mode & 0o007))).toEqual(new Set([0]))
+  })
+
   test("an existing target that the source's owner could not use is refused, and keeps its rights", async () => {
     const [source, target] = [1, 2].map(() => mkdtempSync(join(root, "volume-")))
     give(source, service, 0o700)

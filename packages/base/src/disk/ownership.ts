@@ -77,17 +77,40 @@ export const isRootsTool = (): boolean => isRoot() && toolCommands > 0
 
 const isOpenToAll = (mode: number): boolean => (mode & (stickyBit | 0o002)) === 0o002
 
+/** The identities of the folders that running commands have passed to `keepFromOthers`. */
+const keptFromOthers = new Set<string>()
+const identityOf = ({ dev, ino }: Stats): string => `${dev}:${ino}`
+
+/**
+ * Keeps what root writes to `folder` from other users, until the returned function is called. Does nothing if the folder
+ * has an entry that is not private to root, because a service may then need the new entries too.
+ */
+export const keepFromOthers = (folder: string): (() => void) | undefined => {
+  const found = isRoot() && existsSync(folder) ? statSync(folder) : undefined
+  if (found?.isDirectory() !== true || !isOpenToAll(found.mode)) return undefined
+  const isShared = (name: string): boolean => {
+    const entry = lstatSync(join(folder, name), { throwIfNoEntry: false })
+    return entry !== undefined && (entry.uid !== 0 || (entry.mode & 0o007) !== 0)
+  }
+  if (readdirSync(folder).some(isShared)) return undefined
+  keptFromOthers.add(identityOf(found))
+  return () => void keptFromOthers.delete(identityOf(found))
+}
+
 /**
  * True if root must pass on the rights of other users, because they may be a service's only access to the directory.
  * A program of root may be the service itself, so it does this only inside another open directory. There the mode is an
  * operator's decision, and not the default of a volume.
  */
-const passesOnToOthers = (directory: string, mode: number): boolean =>
-  isRoot() && isOpenToAll(mode) && (isRootsTool() || isOpenToAll(statSync(dirname(resolve(directory))).mode))
+const passesOnToOthers = (directory: string, found: Stats): boolean =>
+  isRoot() &&
+  isOpenToAll(found.mode) &&
+  !keptFromOthers.has(identityOf(found)) &&
+  (isRootsTool() || isOpenToAll(statSync(dirname(resolve(directory))).mode))
 
 /** Returns the mode of `directory` without the rights that what is made from it must not have. */
-export const modeFrom = (directory: string, { mode }: Stats): number =>
-  passesOnToOthers(directory, mode) ? mode : withoutOthers(mode)
+export const modeFrom = (directory: string, found: Stats): number =>
+  passesOnToOthers(directory, found) ? found.mode : withoutOthers(found.mode)
 
 /** The directories whose new entries inherit from another directory. It has one entry for each running copy. */
 const models = new Map<string, string>()

@@ -1,6 +1,7 @@
 /** `backup <folder>`. */
 
 import { bytesText, plural } from "@reefkv/backup"
+import { keepFromOthers } from "@reefkv/base"
 import { textFlag } from "@reefkv/node"
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -70,6 +71,11 @@ export const backup = Command.make(
           exitCode: 2
         })
       }
+      // A backup holds all data, so a folder that is open to all users must not make it readable for them.
+      yield* Effect.acquireRelease(
+        Effect.sync(() => keepFromOthers(folder)),
+        (end) => Effect.sync(() => end?.())
+      )
       if (isContinuous(flags)) return yield* continuousBackup(folder, flags, Option.isSome(since) || keepHours > 0)
       if (keepHours > 0 && Option.isSome((yield* root).data)) {
         return yield* new CtlError({
