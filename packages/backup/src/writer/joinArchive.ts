@@ -208,6 +208,8 @@ export const joinArchive = Effect.fnUntraced(function* (parts: WriterParts): Eff
   // Read the marks after the log, so that they include the claim of the log's last object.
   const marks = yield* readMarks(endpoint)
   const joined = yield* end === undefined ? beginLog(parts, marks) : continueLog(parts, marks, end)
+  // Report this before the next request, which may fail until the database closes.
+  if (joined.loss !== undefined || joined.log.currentBase === undefined) parts.state.options.onDoubt?.()
   yield* checkConditions(archive)
   const isNew = end === undefined && joined.loss === undefined
   if (isNew && archive.overlapCheck !== undefined) yield* archive.overlapCheck.checkNew(overlapCheckMsMax)
