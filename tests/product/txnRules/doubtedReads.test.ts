@@ -3,12 +3,12 @@ import { expect, test } from "bun:test"
 import { kvrpcpb } from "@reefkv/wire"
 import { failure, type Setting, start, text } from "./setting.ts"
 
-const adding = (t: Setting, inFirstRun: () => Promise<unknown>, options?) => {
+const adding = (t: Setting, inFirstRun: (txn) => Promise<unknown>, options?) => {
   let runs = 0
   return t.client.transactionAsync(async (txn) => {
     await txn.getAsync("c")
     txn.put("a", `${Number(text(await txn.getAsync("a")) ?? 0) + 1}`)
-    if (++runs === 1) await inFirstRun()
+    if (++runs === 1) await inFirstRun(txn)
     return runs
   }, options)
 }
@@ -81,6 +81,32 @@ test("a copy that commits between the doubt and a change is not applied twice", 
     return reply
   }
   const runs = await adding(t, async () => (rollBack = await lockRead(t)))
+  expect([runs, await t.stored("a")]).toEqual([1, "1"])
+})
+
+test.each([
+  ["changed", (t: Setting) => t.rivalPut("c")],
+  ["changed only after the check", async () => {}]
+])("a copy that commits before a split is not applied twice, if the read has %s", async (_, beforeCheck) => {
+  await using t = await start()
+  let rollBack: () => Promise<unknown>
+  t.network = async (request) => {
+    const reply = await t.deliver(request)
+    if (reply.value.doubtsReads !== true) return reply
+    await rollBack()
+    expect((await t.deliver(request)).value.onePcCommitTs).not.toBe(0n)
+    await t.split(request.value.context, t.encoded("b"))
+    await beforeCheck(t)
+    t.network = async (next) => {
+      if (next.case === "prewrite" && t.requests("prewrite").length === 2) await t.rivalPut("c")
+      return t.deliver(next)
+    }
+    return reply
+  }
+  const runs = await adding(t, async (txn) => {
+    txn.put("b", "new")
+    rollBack = await lockRead(t)
+  })
   expect([runs, await t.stored("a")]).toEqual([1, "1"])
 })
 

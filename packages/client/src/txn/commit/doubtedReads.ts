@@ -13,8 +13,8 @@
  *   3. A repeats its reads, and finds its own write or a later one. Running A again would apply it twice.
  *
  * A result that differs proves a committed version after the reads, and no copy of the prewrite commits while that
- * version exists. So the store's next answer is final. That is why this check never gives way to a lock. A prewrite
- * that fails without such an answer is settled like one whose reply was lost (settle.ts).
+ * version exists. So another doubt is final. That is why this check never gives way to a lock. A prewrite that ends
+ * with neither that doubt nor a commit is settled like one whose reply was lost (settle.ts).
  */
 import { Effect } from "effect"
 import type { KvError } from "../../contract/KvError.ts"

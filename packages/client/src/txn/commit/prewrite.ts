@@ -65,11 +65,10 @@ const runRounds = Effect.fnUntraced(function* (
       const failure = yield* Effect.match(replanned, { onSuccess: () => undefined, onFailure: refused })
       if (failure !== undefined) return failure
     }
-    // Only an answer after the change was found proves that no copy of the request commits (doubtedReads.ts).
-    if (changed !== undefined && !round.lacksTimestamp) progress.hasOpenDoubt = false
     if (round.doubtsReads) {
+      // Only a doubt after the change was found proves that no copy of the request commits (doubtedReads.ts).
+      progress.hasOpenDoubt = changed === undefined
       if (changed !== undefined) return refused(changed.error)
-      progress.hasOpenDoubt = true
       changed = yield* checkDoubtedReads(txn, plan)
     }
     const failure = yield* handleRefusals(txn, plan, progress, round, wait)

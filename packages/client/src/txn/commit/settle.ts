@@ -53,9 +53,10 @@ export const isInDoubt = (
   result: NeedsSecondPhase | PrewriteFailure
 ): boolean => {
   if (!plan.mayCommitInPrewrite) return false
+  // After a split, a store accepts the keys of a committed transaction without saying that it has committed.
+  if (progress.hasOpenDoubt === true) return true
   // A store of another version may have declined the repeated request although the first one had committed.
   if (result.type === "NeedsSecondPhase") return plan.hasLostReply
-  if (progress.hasOpenDoubt === true) return true
   return result.error.reason === "undetermined" || plan.hasLostReply || progress.mayHaveAllLocks
 }
 
