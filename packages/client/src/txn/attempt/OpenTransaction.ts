@@ -73,6 +73,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   contended: Uint8Array | undefined
   /** The start key of a scan in whose range the commit has waited for other commits of this client (rangeTurn.ts). */
   crowded: Uint8Array | undefined
+  /** The commit's position among those commits. */
+  rangeTurn: { leave(): void } | undefined
   /** The locked key of the transaction whose reservation has refused this attempt's prewrite. */
   reservationLock: Uint8Array | undefined
   /** The start timestamp of the transaction that won a conflict against this attempt, if a store has reported it. */

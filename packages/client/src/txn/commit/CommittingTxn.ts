@@ -16,7 +16,8 @@ type Reads = "recorded" | "isolation" | "settleReads" | "readsAt" | "commitLimit
 type Timestamps = "startTs" | "timestamp" | "startAt" | "isUnstarted" | "lockTs" | "lockTsMs" | "ageMs"
 type Deadlines = "deadlineMs" | "answerDeadlineMs"
 type Locks = "holdsLocks" | "lockedAt" | "startHeartBeats" | "stopHeartBeats" | "unlock" | "clearLocks"
-type Retries = "call" | "rerunLock" | "hasTwoTimestamps" | "lostTo" | "lostToReservation" | "contended" | "crowded"
+type Retries =
+  "call" | "rerunLock" | "hasTwoTimestamps" | "lostTo" | "lostToReservation" | "contended" | "crowded" | "rangeTurn"
 type History = "checkKept" | "holding"
 
 /** One attempt of a transaction, after its body (the program's function) has ended. Its name is always `txn`. */

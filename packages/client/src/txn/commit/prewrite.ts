@@ -138,6 +138,8 @@ const handleRefusals = Effect.fnUntraced(function* (
   const gaveWay = giveWay([held], true)
   if (gaveWay !== undefined) return refused(gaveWay)
   txn.startHeartBeats(plan.startTs, plan.primary)
+  // The commits behind this one may not need the key, and the lock's holder may be waiting for one of them.
+  txn.rangeTurn?.leave()
   yield* wait.pass(held)
   return undefined
 })

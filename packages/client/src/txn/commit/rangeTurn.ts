@@ -9,7 +9,7 @@ import { QueueWait } from "../locks/QueueWait.ts"
 import { changedScans } from "./beforePrewrite.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 
-/** Runs `commit` after this client's earlier commits in the same ranges have their outcome. */
+/** Runs `commit` after this client's earlier commits in the same ranges have their outcome, or wait for a lock. */
 export const inRangeTurn = <A, E>(
   txn: CommittingTxn,
   mutations: ReadonlyArray<Mutation>,
@@ -20,6 +20,7 @@ export const inRangeTurn = <A, E>(
   if (starts.length === 0) return commit
   const { call, parts } = txn
   const wait = new QueueWait(parts, parts.commits, () => starts)
+  txn.rangeTurn = wait
   const inTurn = Effect.ensuring(
     commit,
     Effect.sync(() => wait.leave())

@@ -1,0 +1,28 @@
+/** The commits of one client that scan the range from "d" to "e", and write into it. */
+import { expect, test } from "bun:test"
+import { Stream } from "effect"
+import { type Setting, start } from "./setting.ts"
+
+const range = { start: new TextEncoder().encode("d"), end: new TextEncoder().encode("e") }
+
+const inserting = (t: Setting, keys: ReadonlyArray<string>, options?) =>
+  t.client.transactionAsync(async (txn) => {
+    await t.run(Stream.runCollect(txn.scan(range)))
+    for (const key of keys) txn.put(key, "new")
+  }, options)
+
+test("a last attempt that waits for a lock outside the range keeps no other commit waiting", async () => {
+  await using t = await start()
+  t.network = async (request) => {
+    if (request.case === "prewrite") await t.pause(10)
+    return t.deliver(request)
+  }
+  await t.rivalLock("a", 3_000)
+  // Beside no other commit, a small transaction needs no turn.
+  const other = t.client.transactionAsync((txn) => txn.put("x", "new"))
+  await t.pause(1)
+  const waiting = inserting(t, ["a", "d/1"], { attempts: 1 }).catch((error) => error.reason)
+  await t.pause(100)
+  expect(await t.msOf(() => inserting(t, ["d/2"]))).toBeLessThan(100)
+  expect(await Promise.all([other, waiting])).toEqual([undefined, "conflict"])
+})
