@@ -9,6 +9,7 @@ import { KvError, nothingWritten } from "../../contract/KvError.ts"
 import type { KeyItem, Range } from "../../contract/keys.ts"
 import type { Entry, Isolation } from "../../contract/options.ts"
 import { endId, RangeSet } from "../buffer/RangeSet.ts"
+import { SortedIds } from "../buffer/SortedIds.ts"
 import type { BufferMark } from "../buffer/WriteBuffer.ts"
 
 export interface ReadSetBounds {
@@ -101,6 +102,15 @@ const entriesIn = ({ end, start }: Range, entries: ReadonlyArray<Entry>): Readon
   return first < 0 ? [] : entries.slice(first, entries.findLastIndex(isInside) + 1)
 }
 
+const copiedBytesOf = (entries: ReadonlyArray<Entry>): number =>
+  entries.reduce((sum, entry) => sum + entry[0].length + entry[1].length + copyOverheadBytes, 0)
+
+const pageId = ({ keysOnly, range, reverse }: RangeRead): string =>
+  `${keysOnly} ${reverse} ${range.start.length} ${mapKey(range.start)}${endId(range)}`
+
+const isSamePage = (a: ReadonlyArray<Entry>, b: ReadonlyArray<Entry>): boolean =>
+  a.length === b.length && a.every(([key, value], i) => equalBytes(key, b[i]![0]) && equalBytes(value, b[i]![1]))
+
 export class ReadSet {
   /** The reads of single keys, indexed by `mapKey`. */
   readonly keys = new Map<string, KeyRead>()
@@ -116,6 +126,8 @@ export class ReadSet {
   private readonly bounds: ReadSetBounds
   private scanned: { readonly all: RangeSet; readonly withValues: RangeSet } | undefined
   private counted: RangeSet | undefined
+  /** The last page of each range, by `pageId`. It is kept only if the reads are of several snapshots. */
+  private lastPages: Map<string, RangeRead> | undefined
   /** The highest `BufferMark.locked` of the recorded pages. */
   private lockedMax = 0
   private copies = 0
@@ -181,6 +193,7 @@ export class ReadSet {
    * them afterwards.
    */
   addRange(read: PageRead): void {
+    if (this.isRepeated(read)) return
     this.scanned ??= { all: new RangeSet(), withValues: new RangeSet() }
     const { all, withValues } = this.scanned
     // Skip the part that is already recorded. For example, a loop that takes the first row and deletes it always scans
@@ -195,11 +208,10 @@ export class ReadSet {
     if (!read.keysOnly) withValues.add(start, end)
     this.lockedMax = Math.max(this.lockedMax, read.buffered?.locked ?? 0)
     const inside = entriesIn(range, read.entries)
-    const bytes = inside.reduce((sum, entry) => sum + entry[0].length + entry[1].length + copyOverheadBytes, 0)
-    const entries = this.mayCopy(bytes)
+    const entries = this.mayCopy(copiedBytesOf(inside))
       ? inside.map((entry): Entry => [this.copyOf(entry[0]), this.copyOf(entry[1])])
       : undefined
-    this.ranges.push({ ...read, range: { start: own(range.start), end: own(range.end) }, entries })
+    this.keepPage({ ...read, range: { start: own(range.start), end: own(range.end) }, entries })
   }
 
   addCount({ count, range, scanStart }: CountRead): void {
@@ -221,18 +233,21 @@ export class ReadSet {
    */
   addLater(later: ReadSet, exemptIds: ReadonlyArray<string>): void {
     const exempt = new Set(exemptIds)
-    const isExempt = (range: Range): boolean => {
-      const [start, end] = [mapKey(range.start), endId(range)]
-      return exemptIds.some((id) => start <= id && id < end)
-    }
+    const sorted = new SortedIds([...exempt])
+    const isExempt = (range: Range): boolean => sorted.between(mapKey(range.start), endId(range), 1).length > 0
+    // A set of several snapshots can take over any number of other sets, so their copies count towards its bound.
+    const mayKeep = (bytes: number): boolean => this.isOfOneSnapshot || this.mayCopy(bytes)
     const addPage = (read: RangeRead): void => {
-      if (this.admit(read.range.start.length + read.range.end.length)) this.ranges.push(read)
+      if (this.isRepeated(read) || !this.admit(read.range.start.length + read.range.end.length)) return
+      this.keepPage(mayKeep(copiedBytesOf(read.entries ?? [])) ? read : { ...read, entries: undefined })
     }
     for (const [id, read] of later.keys) {
       if (exempt.has(id)) continue
       const { isCopied, isPresence, key, value } = read
       if (!this.keys.has(id)) {
-        if (this.admit(key.length)) this.keys.set(id, read)
+        if (!this.admit(key.length)) continue
+        const isKept = value === undefined || mayKeep(value.length + copyOverheadBytes)
+        this.keys.set(id, isKept ? read : { ...read, isCopied: false, value: undefined })
       } else if (!isCopied || isPresence) addPage({ ...pageOfKey(key, value), entries: undefined })
       else if (this.hasOtherResult(key, value)) addPage(pageOfKey(key, value))
     }
@@ -257,6 +272,20 @@ export class ReadSet {
         ? `transaction: it has too many references to check${nothingWritten}. The limit is ${readsMax} reads, with ${keyBytesMax} bytes of keys. Write or delete fewer rows at a time`
         : `transaction: it has read too much for serializable isolation${nothingWritten}. The limit is ${readsMax} single keys and pages of scans, with ${keyBytesMax} bytes of keys. Read ranges instead of single keys, divide the work, or pass isolation: "snapshot"`
     return new KvError({ reason: "invalid-argument", code: "too-large", message })
+  }
+
+  /** Returns true if a page of the same range is recorded, whose validation also covers `read`. */
+  private isRepeated(read: RangeRead): boolean {
+    const last = this.lastPages?.get(pageId(read))
+    if (last?.entries === undefined) return last !== undefined
+    return read.entries !== undefined && isSamePage(last.entries, entriesIn(read.range, read.entries))
+  }
+
+  private keepPage(read: RangeRead): void {
+    this.ranges.push(read)
+    if (this.isOfOneSnapshot) return
+    this.lastPages ??= new Map()
+    this.lastPages.set(pageId(read), read)
   }
 
   private admit(keyBytes: number): boolean {

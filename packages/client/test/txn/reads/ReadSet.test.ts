@@ -74,3 +74,39 @@ test("the error of an overflow gives advice that fits the isolation", () => {
     message: expect.stringMatching(/too many references.*2 reads.*3 bytes/)
   })
 })
+
+class OfSeveralSnapshots extends ReadSet {
+  protected override readonly isOfOneSnapshot = false
+}
+const setWith = (add: (set: ReadSet) => void) => {
+  const set = new ReadSet()
+  add(set)
+  return set
+}
+
+test("a set of several snapshots records a range again only if its result has changed", () => {
+  const set = new OfSeveralSnapshots()
+  const read = (keys: string) => (into: ReadSet) => into.addRange(pageOf(rangeOf("a", "z"), keys))
+  for (const keys of ["a", "a", "ab", "ab"]) read(keys)(set)
+  for (const keys of ["ab", "b", "b"]) set.addLater(setWith(read(keys)), [])
+  expect(set.ranges.map(({ entries }) => entries.map(([key]) => textOf(key)).join(""))).toEqual(["a", "ab", "b"])
+})
+
+test.each([kinds[0], kinds[2]])("the copy of a %s that such a set takes over counts towards its bound", (_, add) => {
+  const set = new OfSeveralSnapshots({ ...readSetBounds, copiedBytesMax: 100 })
+  for (const key of "abc")
+    set.addLater(
+      setWith((inner) => add(inner, key)),
+      []
+    )
+  const copies = [...set.keys.values(), ...set.ranges].map(({ entries, value }) => (entries ?? value) !== undefined)
+  expect(copies).toEqual([true, false, false])
+})
+
+test("only the later reads that include an exempt key are left out", () => {
+  const later = new OfSeveralSnapshots()
+  for (const [start, end] of ["ac", "cd", "df"]) later.addRange(pageOf(rangeOf(start, end), ""))
+  for (const [start, end] of ["ac", "cd", "df"]) later.addCount({ range: rangeOf(start, end), count: 0 })
+  const set = setWith((own) => own.addLater(later, ["x", "c"]))
+  expect([...set.ranges, ...set.counts.values()].map(({ range }) => textOf(range.start)).join("")).toBe("adad")
+})
