@@ -106,6 +106,13 @@ export class CallInRun {
     else this.run.open.addReadsOf(inner.open)
   }
 
+  /** Must be called when a nested transaction has failed. The function can catch an error that tells what it has read. */
+  afterFailedInner(inner: ProgramRun): void {
+    if (inner.txn.writtenKeyCount > 0) return
+    inner.open.keepLaterReads()
+    this.run.open.addReadsOf(inner.open)
+  }
+
   /** Returns what the program gets in place of the method's `result`. */
   resultFor(result: unknown): unknown {
     return this.answer === undefined ? result : this.traced(result, this.answer.resolve)

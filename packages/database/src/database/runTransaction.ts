@@ -87,6 +87,8 @@ export const runTransaction = async <A>(
         // The outcome of an undetermined commit is unknown.
         const hasFailed = !(error instanceof KvError && error.reason === "undetermined")
         if (current !== undefined && hasFailed) host.runs.onLost(current, "failed")
+        // A KvError is no result of the reads, and its transaction may have read more than can be checked.
+        if (current !== undefined && !(error instanceof KvError)) nested?.afterFailedInner(current)
         throw plans.explained(error)
       }
       last = undefined

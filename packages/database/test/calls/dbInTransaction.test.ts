@@ -69,6 +69,8 @@ describe("a read through db", () => {
       [1, () => read(db)],
       [2, () => read(db), change],
       [2, inTransaction, change],
+      [2, () => failure(db.transaction(async (tx) => Promise.reject(await read(tx)))), change],
+      [2, () => failure(db.transaction(async () => Promise.reject(await read(db)))), change],
       [2, (tx) => tx.timestamp(), change, () => read(db), undo],
       [2, read, change, () => read(db), undo],
       [2, (tx) => tx.timestamp(), change, () => read(db), read],
@@ -135,6 +137,20 @@ describe("a read through db", () => {
     await twice(() => db.snapshot().in(results).get(0))
     await db.transaction(async (tx) => [await tx.add("n", 1n), await db.total("n"), await tx.add("n", 1n)])
     expect([await db.in(results).get(0), await db.total("n")]).toEqual([1, 2n])
+  })
+
+  test("by a timer that only the first run has started does not fail a function that writes the row twice", async () => {
+    let timer: Promise<unknown> | undefined
+    const twice = async (tx) => {
+      timer ??= world.clock.pause(1).then(() => db.in(results).list().values())
+      await tx.in(results).update(0, (n) => n + 1)
+      await world.clock.pause(10)
+      await tx.in(results).update(0, (n) => n + 1)
+    }
+    await db.transaction(twice)
+    expect([await timer, await db.in(results).get(0)]).toEqual([[0], 2])
+    timer = undefined
+    expect(await failure(db.transaction(twice, { attempts: 1 }))).toMatchObject({ reason: "invalid-argument" })
   })
 
   test("by a task that then writes the row through db causes no rerun", async () => {

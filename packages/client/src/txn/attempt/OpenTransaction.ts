@@ -197,9 +197,19 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     this.laterReads.addInner(recorded.readSet)
     if (this.isolation === "serializable") this.commitLimits = [...this.commitLimits, ...commitLimits]
   }
-  /** Fails the transaction if its write of `key` may be based on a value that lacks its own earlier write. */
+  /**
+   * Keeps the run from committing if its write of `key` may be based on a value that lacks its own earlier write. The
+   * read can belong to a timer or another request that has only inherited the context of this run. So the function runs
+   * again, and the transaction fails only if that happens in a second run.
+   */
   private checkNotOutdated(key: Uint8Array): Uint8Array {
     if (this.later?.isOutdated(key) !== true) return key
+    const { call, nesting } = this
+    nesting.firstOutdatedAttempt ??= call.contention.attempts
+    if (nesting.firstOutdatedAttempt === call.contention.attempts && !isLastAttempt(call)) {
+      this.conflict ??= conflictAt(undefined, "has written a key again after a read of its old value through `db`")
+      return key
+    }
     const message = `transaction: its function has written ${printable(key)}, read the old value through \`db\`, and written the key again${nothingWritten}. Read through \`tx\`, or through db.snapshot() if the old value is meant`
     const error = new KvError({ reason: "invalid-argument", message, keyHex: hex(key) })
     this.abandon(error)

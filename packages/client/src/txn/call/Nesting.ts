@@ -58,6 +58,8 @@ export interface Run {
 
 /** The nesting state of one call of `transaction`, shared by all runs of its function. */
 export class Nesting {
+  /** The number of the first run that has written a key again after a read of it through `db` (LaterReads.ts). */
+  firstOutdatedAttempt: number | undefined
   private outer: Run | undefined
   /** The keys on which an earlier run conflicted with its own inner transactions. */
   private conflicting: ReadonlySet<string> | undefined
