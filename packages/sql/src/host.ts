@@ -1,5 +1,5 @@
 /** Finds the internals of a database that SQL needs, and refuses SQL in contexts where it cannot work correctly. */
-import { isInsideTransaction, localProcess } from "@reefkv/client"
+import { callingRun, localProcess } from "@reefkv/client"
 import type { Database } from "@reefkv/database"
 import { errorIn, type Host, hostOf } from "@reefkv/database"
 
@@ -27,5 +27,6 @@ export const findHost = (db: Database): Host => {
 export const checkCaller = ({ queries }: Host): void => {
   refuseSimulation()
   queries.checkOutside("SQL")
-  if (isInsideTransaction()) throw errorIn("sql", "a query cannot be part of a transaction. Read through tx.in")
+  if (callingRun() !== undefined)
+    throw errorIn("sql", "a query cannot be part of a transaction. Read through tx.in, or wrap the query in db.outside")
 }

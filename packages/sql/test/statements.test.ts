@@ -93,6 +93,17 @@ test.each([
   expect(failure).toContain(problem)
 })
 
+test("a query runs inside a transaction if it is in outside, and sees none of its writes", async () => {
+  const found = await db.transaction(async (tx) => {
+    await tx.add("locked", 1n)
+    await tx.in(others).put(987, { n: 987 })
+    const rows = await db.outside(() => sql`select n from others where n = 987`)
+    await tx.in(others).delete(987)
+    return rows
+  })
+  expect(found).toEqual([])
+})
+
 test.each([
   ['c++ "a', [0]],
   ["tea", [2, 1]],
