@@ -115,15 +115,10 @@ describe("a read through db", () => {
   })
 
   test("of a row that expires before the commit causes a rerun", async () => {
-    await db.in(log).put(1, 1, { ttl: "50ms" })
-    expect(
-      await runsOf(() =>
-        db
-          .in(log)
-          .get(1)
-          .then(() => world.clock.pause(60))
-      )
-    ).toBe(2)
+    for (const read of [() => db.in(log).get(1), () => db.transaction((tx) => tx.in(log).get(1))]) {
+      await db.in(log).put(1, 1, { ttl: "50ms" })
+      expect(await runsOf(async () => [await read(), await world.clock.pause(60)])).toBe(2)
+    }
   })
 
   test("between two writes of the row is refused, because it does not show the first write", async () => {
@@ -151,6 +146,20 @@ describe("a read through db", () => {
     expect([await timer, await db.in(results).get(0)]).toEqual([[0], 2])
     timer = undefined
     expect(await failure(db.transaction(twice, { attempts: 1 }))).toMatchObject({ reason: "invalid-argument" })
+  })
+
+  test("by a task that writes the row during the commit is not taken for a mistake of the function", async () => {
+    for (let microtasks = 0; microtasks < 40; microtasks += 4) {
+      const tasks: Array<Promise<unknown>> = []
+      await db.transaction(async (tx) => {
+        await tx.in(results).put(0, microtasks)
+        const n = await db.in(log).get(0)
+        tasks.push(db.outside(() => db.in(log).put(0, n + 1)))
+        for (let i = 0; i < microtasks; i++) await undefined
+      })
+      await Promise.all(tasks)
+    }
+    expect(await db.in(results).get(0)).toBe(36)
   })
 
   test("by a task that then writes the row through db causes no rerun", async () => {
