@@ -119,3 +119,18 @@ test("a copy cannot commit after the call has timed out in its doubt", async () 
   await t.deliver({ case: "prewrite", value: t.requests("prewrite")[0] })
   expect(await t.stored("a")).toBeUndefined()
 })
+
+test("the repeated reads wait for the lock of a newer transaction, which costs no run if that rolls back", async () => {
+  await using t = await start()
+  const lockBriefly = async () => {
+    const rollBack = await lockRead(t)
+    void t.pause(100).then(rollBack)
+  }
+  expect(await adding(t, lockBriefly)).toBe(1)
+})
+
+test("a transaction that holds locks asks for no doubt, because it must not wait for every other lock", async () => {
+  await using t = await start()
+  await adding(t, (txn) => t.run(txn.lock(["b"])))
+  expect(t.requests("prewrite").map(({ reads }) => reads.noLocksInDoubt)).toEqual([false])
+})

@@ -5,8 +5,9 @@ import { type Setting, start } from "./setting.ts"
 
 const range = { start: new TextEncoder().encode("d"), end: new TextEncoder().encode("e") }
 
-const inserting = (t: Setting, keys: ReadonlyArray<string>, options?) =>
+const inserting = (t: Setting, keys: ReadonlyArray<string>, options?, locked: ReadonlyArray<string> = []) =>
   t.client.transactionAsync(async (txn) => {
+    if (locked.length > 0) await t.run(txn.lock(locked))
     await t.run(Stream.runCollect(txn.scan(range)))
     for (const key of keys) txn.put(key, "new")
   }, options)
@@ -25,4 +26,16 @@ test("a last attempt that waits for a lock outside the range keeps no other comm
   await t.pause(100)
   expect(await t.msOf(() => inserting(t, ["d/2"]))).toBeLessThan(100)
   expect(await Promise.all([other, waiting])).toEqual([undefined, "conflict"])
+})
+
+test("a commit that holds locks does not wait for its turn", async () => {
+  await using t = await start()
+  t.network = async (request) => {
+    if (request.case === "prewrite" && t.decoded(request.value.primaryLock) === "d/1") await t.pause(1_000)
+    return t.deliver(request)
+  }
+  const slow = inserting(t, ["d/1", "x"])
+  await t.pause(10)
+  expect(await t.msOf(() => inserting(t, ["d/2"], {}, ["a"]))).toBeLessThan(100)
+  await slow
 })

@@ -87,3 +87,19 @@ test.each([
   expect([ends[aborted].reason, ends[1 - aborted]]).toEqual(["closed", 3])
   expect(await t.msOf(() => t.rivalPut("c"))).toBeLessThan(10)
 })
+
+test("a reader that comes late takes a lock of its own, so that the writers get their turn", async () => {
+  await using t = await start()
+  t.network = async (request) => {
+    if (request.case === "prewrite" && t.locked().length === 1) await t.pause(500)
+    return t.deliver(request)
+  }
+  const late = async (txn) => {
+    await txn.getAsync("c")
+    await t.pause(8 * runMs)
+    await t.run(txn.lock(["b"]))
+  }
+  await Promise.all([reading(t, "a"), t.client.transactionAsync(late, { attempts: 2 }), changeTwice(t)])
+  const ofRead = t.requests("pessimisticLock").filter(({ mutations }) => t.decoded(mutations[0].key) === "c")
+  expect(new Set(ofRead.map(({ startVersion }) => startVersion)).size).toBe(2)
+})
