@@ -1,5 +1,6 @@
 /** The commits of one client that scan the range from "d" to "e", and write into it. */
 import { expect, test } from "bun:test"
+import { kvrpcpb } from "@reefkv/wire"
 import { Stream } from "effect"
 import { type Setting, start } from "./setting.ts"
 
@@ -26,6 +27,27 @@ test("a last attempt that waits for a lock outside the range keeps no other comm
   await t.pause(100)
   expect(await t.msOf(() => inserting(t, ["d/2"]))).toBeLessThan(100)
   expect(await Promise.all([other, waiting])).toEqual([undefined, "conflict"])
+})
+
+test("a commit whose repeated reads wait for a lock outside the range keeps no other commit waiting", async () => {
+  await using t = await start()
+  t.network = async (request) => {
+    if (request.case === "prewrite") await t.pause(10)
+    return t.deliver(request)
+  }
+  const other = t.client.transactionAsync((txn) => txn.put("x", "new"))
+  const waiting = t.client.transactionAsync(async (txn) => {
+    await t.run(Stream.runCollect(txn.scan(range)))
+    await txn.getAsync("c")
+    txn.put("d/1", "new")
+    const [key, { context }] = [t.encoded("c"), t.requests("get")[0]]
+    const lock = { mutations: [kvrpcpb.Mutation.create({ key })], primaryLock: key, lockTtl: 3_000 }
+    const value = kvrpcpb.PrewriteRequest.create({ context, startVersion: await t.timestamp(), ...lock })
+    if (t.requests("get").length === 1) await t.deliver({ case: "prewrite", value })
+  })
+  await t.pause(100)
+  expect(await t.msOf(() => inserting(t, ["d/2"]))).toBeLessThan(100)
+  await Promise.all([other, waiting])
 })
 
 test("a commit that holds locks does not wait for its turn", async () => {

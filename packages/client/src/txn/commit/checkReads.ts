@@ -220,7 +220,9 @@ class ReadCheck {
       const holder = newer === undefined ? "another" : "a newer"
       return conflictAt(txn.parts.routing.codec.decodeKey(lock.key), `was read, and is locked by ${holder} transaction`)
     }
-    return txn.readsAt(this.ts, { giveWay: this.hasNoLocks ? undefined : giveWay, isCheck: this.isPrewritten })
+    // The commits behind this one may not need the locked key.
+    const leaveTurn = (): undefined => void txn.rangeTurn?.leave()
+    return txn.readsAt(this.ts, { giveWay: this.hasNoLocks ? leaveTurn : giveWay, isCheck: this.isPrewritten })
   }
 
   /** A rerun that has waited for its locks keeps its turn, and a last attempt has no other chance. */
