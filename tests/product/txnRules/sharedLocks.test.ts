@@ -88,6 +88,25 @@ test.each([
   expect(await t.msOf(() => t.rivalPut("c"))).toBeLessThan(10)
 })
 
+test.each(["times out", "is aborted"])("last attempts get the lock if the reader that takes it %s", async (how) => {
+  await using t = await start()
+  const stop = new AbortController()
+  void t.pause(2 * runMs).then(() => stop.abort())
+  const limit = how === "times out" ? { timeoutMs: 5 * runMs } : { signal: stop.signal }
+  const first = failure(reading(t, "a", undefined, { attempts: 2, ...limit }))
+  const others = ["b", "d"].map((key) => failure(reading(t, key, undefined, { attempts: 2 })))
+  await t.pause(runMs / 2)
+  await t.rivalPut("c", "1")
+  await t.rival.transactionAsync(async (txn) => {
+    await t.run(txn.lock(["c"]))
+    await first
+    await t.pause(runMs / 2)
+    txn.put("c", "2")
+  })
+  expect(await Promise.all(others)).toEqual([2, 2])
+  expect(await t.msOf(() => t.rivalPut("c"))).toBeLessThan(10)
+})
+
 test("a reader that comes late takes a lock of its own, so that the writers get their turn", async () => {
   await using t = await start()
   t.network = async (request) => {

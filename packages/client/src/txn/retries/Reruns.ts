@@ -255,13 +255,19 @@ export class Reruns {
     // The stores' deadlock detector does not see that the two locks belong together. So they are taken in key order,
     // and each is kept only for a limited time while the rerun waits for the other.
     const stalledAtMs = (): number => parts.routing.runner.nowMs() + stalledMsMin
-    const share = Effect.suspend(() => {
+    const share: Effect.Effect<void, KvError> = Effect.suspend(() => {
       rerunLock?.limitTo(stalledAtMs())
       const sharedLock = new SharedRerunLock(parts, this.clearLocks, call, shared)
       this.sharedLock = sharedLock
-      return Effect.map(sharedLock.take(), () => {
+      return Effect.flatMap(sharedLock.take(), () => {
+        // A run without the lock can lose again, and after a last attempt that would fail the call.
+        if (isLast && sharedLock.isLeftWithoutLock) {
+          sharedLock.release()
+          return share
+        }
         rerunLock?.keep()
         sharedLock.limitTo(stalledAtMs())
+        return Effect.void
       })
     })
     if (lockOwn === undefined) return share

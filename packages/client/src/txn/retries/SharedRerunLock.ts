@@ -12,7 +12,7 @@
  * in the store's queue. Later writers are behind that request, so the run is safe unless an earlier writer is still ahead.
  */
 import { keyInRange, mapKey } from "@reefkv/wire"
-import { Effect, Fiber } from "effect"
+import { Effect, Exit, Fiber } from "effect"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem, Range } from "../../contract/keys.ts"
 import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
@@ -50,6 +50,8 @@ interface Group {
   admitsUntilMs: number | undefined
   /** The requests for the lock, if the members do not wait for their end. */
   locking?: Fiber.Fiber<void>
+  /** True if the first rerun has failed or was aborted while it waited for the lock. */
+  isGivenUp?: boolean
 }
 
 /** The newest shared lock for each list of keys. A lock is listed only while a rerun has it or waits for it. */
@@ -108,14 +110,19 @@ export class SharedRerunLock implements Watched {
 
   /** Takes the lock, or waits until the wait of the first rerun has ended. */
   take(): Effect.Effect<void, KvError> {
-    const { group, needs, parts } = this
+    const { call, group, needs, parts } = this
     if (!this.isFirst) return this.awaitFirst()
     const wakeOthers = Effect.sync(() => {
-      group.admitsUntilMs = parts.routing.runner.nowMs() + needs.holdMs
+      group.admitsUntilMs = parts.routing.runner.nowMs() + (group.isGivenUp === true ? 0 : needs.holdMs)
       for (const member of group.members) member.onWaitEnded?.()
     })
     const locking = group.lock.lock(needs.holdMs, group.reserved)
-    if (needs.isPatient) return Effect.ensuring(locking, wakeOthers)
+    if (needs.isPatient) {
+      return Effect.onExit(locking, (exit) => {
+        group.isGivenUp = Exit.isFailure(exit) || call.signal?.aborted === true
+        return wakeOthers
+      })
+    }
     // A failure only leaves the members without the lock. If a store is down, their own requests report that.
     group.locking = parts.routing.fork(Effect.ignore(locking))
     const ended = Effect.asVoid(Fiber.await(group.locking))
@@ -136,6 +143,11 @@ export class SharedRerunLock implements Watched {
       signal?.addEventListener("abort", giveUp)
       this.limitTo(Number.POSITIVE_INFINITY)
     })
+  }
+
+  /** True if the wait has ended only because the first rerun has given up. */
+  get isLeftWithoutLock(): boolean {
+    return !this.isFirst && this.group.isGivenUp === true && this.group.members.has(this)
   }
 
   hasLockAt(key: Uint8Array): boolean {
