@@ -35,6 +35,12 @@ test("an attempt that has lost leaves nothing to roll back, and its late copies 
   expect(await t.msOf(async () => expect(await t.stored("a")).toBe("1"))).toBe(0)
 })
 
+test("the prewrite after a change carries the time of the repeated reads, which a paused leader cannot serve", async () => {
+  await using t = await start()
+  await adding(t, () => t.rivalPut("c"))
+  expect(t.requests("prewrite")[1].reads.checkTs).toBe(t.requests("batchGet")[0].version)
+})
+
 test("a write that leaves the value as it was costs no run, and no second phase", async () => {
   await using t = await start()
   await t.rivalPut("c")

@@ -23,16 +23,17 @@ import type { CommittingTxn } from "./CommittingTxn.ts"
 import { checkReads } from "./checkReads.ts"
 import type { Conflict } from "./Outcome.ts"
 
-/** Returns the conflict if a read has changed. Otherwise it prepares `plan` for the next prewrite. */
+/** Prepares `plan` for the next prewrite. Returns the conflict if a read has changed. */
 export const checkDoubtedReads = Effect.fnUntraced(function* (
   txn: CommittingTxn,
   plan: CommitPlan
 ): Effect.fn.Return<Conflict | undefined, KvError> {
   const ts = yield* txn.parts.timestamp(txn.deadlineMs)
+  // The store must confirm its lease for `ts`, or a paused leader could doubt again without knowing of a copy's commit.
+  if (plan.minCommitTs <= ts) plan.minCommitTs = ts + 1n
   const changed = yield* checkReads(txn, ts, { isPrewritten: true, hasNoLocks: true })
   if (changed !== undefined) return changed
   plan.doubtsLeft--
   plan.onlyRead = plan.onlyRead && { ...plan.onlyRead, ts }
-  if (plan.minCommitTs <= ts) plan.minCommitTs = ts + 1n
   return undefined
 })
