@@ -29,7 +29,7 @@ const exampleCounts = {
   [guide("simulate")]: 1,
   [guide("sql")]: 2,
   [guide("tenants")]: 1,
-  [guide("transactions")]: 4
+  [guide("transactions")]: 5
 }
 const examples = Object.keys(exampleCounts).flatMap((path) =>
   examplesIn(path).map((example, i) => [`${basename(path)}, example ${i + 1}`, example] as const)
