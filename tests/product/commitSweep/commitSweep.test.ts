@@ -10,6 +10,7 @@
  */
 import { describe, expect, test } from "bun:test"
 import { join } from "node:path"
+import { isHunt } from "../../../scripts/sample.ts"
 import { accidents } from "./accidents.ts"
 import { runCase, verdict } from "./runCase.ts"
 import { ways } from "./ways.ts"
@@ -26,6 +27,18 @@ const counted = (words: ReadonlyArray<string>): string =>
     : `${words.join(" ")} `
         .replace(/(?<=^| )(\S+ )\1+/g, (all, one) => `${one.trim()}*${all.length / one.length} `)
         .trim()
+
+/** CI runs the accidents of one way for each protocol. It runs the other ways only without an accident. */
+const waysInCi = {
+  ReefKV: [
+    "one phase on the fast path",
+    "async",
+    "two phases",
+    "serializable in one region",
+    "pessimistic in one region"
+  ],
+  TiKV: ["one phase on the fast path", "serializable in one region"]
+}
 
 describe.each(["ReefKV", "TiKV"] as const)("on %s", (servers) => {
   const applicable = Object.entries(ways).filter(([, way]) => servers in way.shape)
@@ -51,6 +64,7 @@ describe.each(["ReefKV", "TiKV"] as const)("on %s", (servers) => {
         "committed",
         way.shape[servers]
       ])
+      if (!isHunt && !rewrites && !traceFolder && !waysInCi[servers].includes(name)) return
       for (const [at, target] of healthy.targets.entries()) {
         for (const [what, accident] of Object.entries(accidents)) {
           if (accident.applies?.(target) !== false) await run(`${at + 1}, ${what}`, servers, way, accident, at)

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { clusterLeaseMs } from "@reefkv/database"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { calls, methodsOf, prepare, withoutRequests } from "./calls.ts"
 import { timeCalls } from "./timeCalls.ts"
 
@@ -37,7 +38,10 @@ const cases = ["scheduler", 0, 1, 2, "all"].flatMap((silent) => [
 // A timeout above that of one request to a server, so that the call retries.
 cases.push({ silent: "scheduler", isWarm: true, timeoutMs: 4_000 }, { silent: "all", isWarm: true, timeoutMs: 4_000 })
 
-test.each(cases)(
+const isInCi = ({ isWarm, silent, timeoutMs }): boolean =>
+  timeoutMs === 500 ? (isWarm ? silent === "scheduler" || silent === 0 : silent === "all") : silent === "all"
+
+test.each(sampleOf(cases, isInCi))(
   "each call ends in time: %j",
   async (setting) => {
     const ends = await timeCalls(setting)

@@ -4,6 +4,7 @@
  */
 import { expect, test } from "bun:test"
 import { z } from "zod"
+import { sampleOf } from "../../../../scripts/sample.ts"
 import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"
 
@@ -56,10 +57,12 @@ const slowly = z.any().refine(async () => {
   return true
 })
 
-test.each([
+const schemas = [
   ["no schema", unchecked()],
   ["an asynchronous schema", slowly]
-])(
+]
+
+test.each(sampleOf(schemas, ([, value]) => value === slowly))(
   "every pair of calls on collections, counters, queues and a job, with %s",
   async (_, value) => {
     await using world = await virtualStore()

@@ -1,11 +1,14 @@
 /** The part of the late-request sweep that CI runs. See README.md. */
 import { expect, test } from "bun:test"
+import { sampleOf } from "../../../../scripts/sample.ts"
 import { seedRange } from "../../../../scripts/testSeed.ts"
 import { runPlan } from "./runPlan.ts"
 import { casesPassed, changes, drawn, everyArrival } from "./searches.ts"
 import { ways } from "./ways.ts"
 
-test.each(Object.keys(ways))(
+const waysInCi = ["one phase", "async", "serializable in one region", "pessimistic in one phase", "counter"]
+
+test.each(sampleOf(Object.keys(ways), (way) => waysInCi.includes(way)))(
   "%s: each request is delayed to each later step",
   async (way) => {
     const { broken, outcome, prewrites, requests } = await runPlan({ way, late: [] })

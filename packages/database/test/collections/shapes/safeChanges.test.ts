@@ -4,6 +4,7 @@ import { Effect, Schema as S } from "effect"
 import * as v from "valibot"
 import { z } from "zod"
 import { z as z3 } from "zod/v3"
+import { sampleOf } from "../../../../../scripts/sample.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { rowsOf } from "../../../src/format/layout.ts"
 import { define, errorOf, outcome, teams } from "../references/teams.ts"
@@ -69,7 +70,11 @@ describe.each(Object.entries(libraries))("%s", (name, lib) => {
     )
   )
 
-  test.each(cases)("$use, added $change, transform $hasTransform, optional $isOptional", async (given) => {
+  // In CI each case runs with one library.
+  const names = Object.keys(libraries)
+  const sample = sampleOf(cases, (_, at) => names[(at + Math.floor(at / names.length)) % names.length] === name)
+
+  test.each(sample)("$use, added $change, transform $hasTransform, optional $isOptional", async (given) => {
     const { change, hasTransform, isOptional, use } = given
     const options = { ...uses[use], index: [...(uses[use].index ?? []), ...(hasTransform ? ["words[]"] : [])] }
     const [before, after] = [undefined, change].map((one) =>
