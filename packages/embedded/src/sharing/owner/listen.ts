@@ -9,7 +9,8 @@ import {
   lstatSync,
   mkdtempSync,
   renameSync,
-  rmSync
+  rmSync,
+  statSync
 } from "node:fs"
 import type { Socket } from "node:net"
 import { basename, join } from "node:path"
@@ -53,9 +54,19 @@ const listenOn = Effect.fnUntraced(function* (path: string, onSocket: OnSocket) 
 })
 
 /**
+ * Returns the folder whose rights the socket gets. Root takes them from `store` if the directory may be a volume that
+ * does not belong to the service.
+ */
+const modelOf = (directory: string): string => {
+  const store = join(directory, "store")
+  if (!isRoot() || !existsSync(store)) return directory
+  const { mode, uid } = statSync(directory)
+  return (mode & 0o002) !== 0 || statSync(store).uid !== uid ? store : directory
+}
+
+/**
  * Moves the socket `name` from this process's private `folder` into `directory`, after granting access to the owner of
- * that directory, and to its group if the group may write there. Root takes these rights from the folder `store`,
- * because the directory may be a volume that does not belong to the service.
+ * that directory, and to its group if the group may write there.
  */
 const publish = (directory: string, folder: string, name: string): void => {
   const fd = openNoFollow(folder, constants.O_RDONLY | constants.O_DIRECTORY)
@@ -67,9 +78,7 @@ const publish = (directory: string, folder: string, name: string): void => {
     const path = join(uid === 0 && process.versions["deno"] === undefined && existsSync(pinned) ? pinned : folder, name)
     const own = lstatSync(path)
     if (!own.isSocket() || own.uid !== uid || (folderMode & 0o077) !== 0) throw new Error(`${folder} is not private`)
-    const store = join(directory, "store")
-    const model = isRoot() && existsSync(store) ? store : directory
-    const mode = inheritOwner(model, own, (owner, group) => lchownSync(path, owner, group))
+    const mode = inheritOwner(modelOf(directory), own, (owner, group) => lchownSync(path, owner, group))
     chmodSync(path, 0o600 | (mode & 0o020 ? 0o060 : 0) | (mode & 0o002 ? 0o006 : 0))
     renameSync(path, socketPath(directory))
   } finally {
