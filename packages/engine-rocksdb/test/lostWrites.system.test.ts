@@ -116,9 +116,12 @@ test("a salvage doubts a closed store with an outdated MANIFEST", () =>
       }
       yield* run(0)
       const [, old] = manifest()
+      const oldTables = [...filesOf(directory)].filter(([name]) => /\.(sst|blob)$/.test(name))
       yield* run(1)
       expect(doubt()).toBeUndefined()
       writeFileSync(join(directory, manifest()[0]), old)
+      // A compaction may have replaced these tables. Without them, the salvage would notice the missing files first.
+      for (const [name, content] of oldTables) writeFileSync(join(directory, name), content)
       expect(doubt()).toBe("RocksDB's MANIFEST is outdated")
     })
   ))
