@@ -99,7 +99,8 @@ const rangeOf = (state: MessageState, nowMs: number): { from: QueueKey; to: Queu
 export const makeBacklog = <Input, Output>(
   host: QueueHost,
   queue: Queue<Input, Output>,
-  inOrder: InOrder
+  inOrder: InOrder,
+  loadRare: () => Promise<{ readonly purge: typeof purge }>
 ): Backlog<Output> => ({
   waiting: () => unreadLoop(list(host, queue, "waiting")),
   delayed: () => unreadLoop(list(host, queue, "delayed")),
@@ -107,13 +108,13 @@ export const makeBacklog = <Input, Output>(
   purge: async (given) => {
     const options = given === undefined ? {} : given
     checkPurge(queue.name, "purge", options)
-    return inOrder(undefined, () => purge(host, messagesOf(queue), options))
+    return inOrder(undefined, async () => (await loadRare()).purge(host, messagesOf(queue), options))
   },
   purgeGroup: async (group, given) => {
     const options = given === undefined ? {} : given
     checkName(queue.name, "the group", group)
     checkPurge(queue.name, "purgeGroup", options)
-    return inOrder(undefined, () => purge(host, messagesOf(queue), options, group))
+    return inOrder(undefined, async () => (await loadRare()).purge(host, messagesOf(queue), options, group))
   },
   runNow: async (id) => {
     checkName(queue.name, "the id", id)
@@ -165,9 +166,14 @@ const checkPurge = (name: string, call: string, options: PurgeOptions): void => 
 
 /**
  * Deletes the selected messages page by page. The search runs outside the deleting transactions, so that senders and
- * lease renewals do not conflict with them.
+ * lease renewals do not conflict with them. It is loaded on demand.
  */
-const purge = async (host: QueueHost, messages: Messages, options: PurgeOptions, group?: string): Promise<number> => {
+export const purge = async (
+  host: QueueHost,
+  messages: Messages,
+  options: PurgeOptions,
+  group?: string
+): Promise<number> => {
   const { shapes, snapshot, store, write } = host
   const { limit = Number.POSITIVE_INFINITY, sentBefore, state } = options
   const began = await write((tx) => tx.timestamp())

@@ -78,7 +78,8 @@ interface Batches {
 export const makeDeadLetters = <Input, Output>(
   host: QueueHost,
   queue: Queue<Input, Output>,
-  inOrder: InOrder
+  inOrder: InOrder,
+  loadRare: () => Promise<{ readonly changeAll: typeof changeAll }>
 ): DeadLetters<Output> => {
   const messages = messagesOf(queue)
   const one = async (id: string, body: Change): Promise<boolean> => {
@@ -86,7 +87,7 @@ export const makeDeadLetters = <Input, Output>(
     return inOrder(id, () => changeOne(host, messages, id, body))
   }
   const all = (done: string, body: Change, group?: string): Promise<number> =>
-    inOrder(undefined, () => changeAll(host, messages, done, body, group))
+    inOrder(undefined, async () => (await loadRare()).changeAll(host, messages, done, body, group))
   return {
     dead: () => unreadLoop(listDead(host, queue)),
     resend: (id) => one(id, resend),
@@ -123,9 +124,9 @@ const changeOne = async (
 
 /**
  * Applies `body` to all dead letters, or to those of one group, in a single pass in key order. The call therefore
- * ends even if each resent message fails again at once.
+ * ends even if each resent message fails again at once. It is loaded on demand.
  */
-const changeAll = async (
+export const changeAll = async (
   { snapshot, write }: QueueHost,
   messages: Messages,
   done: string,

@@ -105,7 +105,12 @@ export interface Pausing {
  */
 const orderKeyOfPause = ""
 
-export const makePausing = ({ snapshot, store, write }: QueueHost, messages: Messages, inOrder: InOrder): Pausing => {
+export const makePausing = (
+  { snapshot, store, write }: QueueHost,
+  messages: Messages,
+  inOrder: InOrder,
+  loadRare: () => Promise<{ readonly statusOf: typeof statusOf }>
+): Pausing => {
   const setPaused = (paused: boolean): Promise<boolean> =>
     inOrder(orderKeyOfPause, () =>
       write(async (tx) => {
@@ -122,11 +127,12 @@ export const makePausing = ({ snapshot, store, write }: QueueHost, messages: Mes
   return {
     pause: () => setPaused(true),
     resume: () => setPaused(false),
-    status: async () => statusOf(store, snapshot(), messages)
+    status: async () => (await loadRare()).statusOf(store, snapshot(), messages)
   }
 }
 
-const statusOf = async (
+/** Loaded on demand. The build leaves it out of the code that every program loads. */
+export const statusOf = async (
   store: QueueHost["store"],
   snapshot: QueueSnapshot,
   messages: Messages
