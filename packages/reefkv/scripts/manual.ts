@@ -6,6 +6,8 @@ import workspaceManifest from "../../../package.json" with { type: "json" }
 const workspace = join(import.meta.dir, "../../..")
 /** The code of an install from git, and the picture of the root's README. The tarball has another README. */
 const onlyFromGit: ReadonlyArray<string> = ["dist", "packages/reefkv/git", "docs/pictures/dashboard-moving.png"]
+/** Its recipes work only in a clone. */
+const contributorsPage = "docs/internals/contributing.md"
 const relativeLink = /!?\[([^[\]]*)\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/g
 
 const placeOf = (file: string): string => (file === "packages/reefkv/README.md" ? "README.md" : file)
@@ -38,6 +40,7 @@ export const writeManual = (target: string): void => {
     .filter((pattern) => !onlyFromGit.includes(pattern))
     .flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(workspace)])
     .map((file) => file.replaceAll("\\", "/"))
+    .filter((file) => file !== contributorsPage)
   for (const file of files) {
     const to = join(target, placeOf(file))
     cpSync(join(workspace, file), to)
