@@ -1,12 +1,18 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
+import { sampleOf } from "../../scripts/sample.ts"
 
-test.each([
-  "twoCopies.cases.ts",
-  "betterAuth/adapter.test.ts",
-  "keyValueAdapters/drivers.test.ts",
-  "kvConnect/kvConnect.test.ts"
-])(
+test.each(
+  sampleOf(
+    [
+      "twoCopies.cases.ts",
+      "betterAuth/adapter.test.ts",
+      "keyValueAdapters/drivers.test.ts",
+      "kvConnect/kvConnect.test.ts"
+    ],
+    (_, at) => at === 0
+  )
+)(
   "%s passes on a database from another copy of the package",
   (file) => {
     const [preload, tests] = ["twoCopies.ts", file].map((name) => join(import.meta.dir, name))

@@ -9,6 +9,7 @@ import { Engine, verifyRows, WriteBatch } from "@reefkv/engine"
 import { layerStoppedStore } from "@reefkv/node"
 import { awaitCondition, awaitReplicated, startCluster, storeEvents } from "@reefkv/node/testing"
 import { Effect } from "effect"
+import { huntTest } from "../../../scripts/sample.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-lost-write-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -41,39 +42,43 @@ const inspect = (directory: string, key: string) =>
     return { value, mismatches: (yield* verifyRows(engine)).length }
   }).pipe(Effect.provide(layerStoppedStore(directory)), Effect.runPromise)
 
-test("a replica with an outdated page is halted after the start, and rebuilt on the same store", async () => {
-  await using cluster = await startCluster({
-    stores: 3,
-    engine: "sqlite",
-    storeFlags: { "raftstore.scrub-interval": "0ms" }
-  })
-  const pd = cluster.scheduler.address
-  const store = cluster.stores[2]!
-  const file = join(store.directory, "data.db")
-  {
-    await using kv = await connect(pd)
-    await kv.put("city/delft", "later value")
-  }
-  await awaitReplicated(cluster.stores)
-  await store.stop()
-  await replaceText(store.directory, "city/delft", "later", "first")
-  const earlier = readFileSync(file)
-  await replaceText(store.directory, "city/delft", "first", "later")
-  losePage(file, earlier, "later value")
+huntTest(
+  "a replica with an outdated page is halted after the start, and rebuilt on the same store",
+  async () => {
+    await using cluster = await startCluster({
+      stores: 3,
+      engine: "sqlite",
+      storeFlags: { "raftstore.scrub-interval": "0ms" }
+    })
+    const pd = cluster.scheduler.address
+    const store = cluster.stores[2]!
+    const file = join(store.directory, "data.db")
+    {
+      await using kv = await connect(pd)
+      await kv.put("city/delft", "later value")
+    }
+    await awaitReplicated(cluster.stores)
+    await store.stop()
+    await replaceText(store.directory, "city/delft", "later", "first")
+    const earlier = readFileSync(file)
+    await replaceText(store.directory, "city/delft", "first", "later")
+    losePage(file, earlier, "later value")
 
-  await store.restart()
-  await awaitCondition(
-    "a new replica",
-    async () => (await storeEvents(store.statusAddress, "snapshotsApplied")) > 0 || undefined
-  )
-  await awaitReplicated(cluster.stores)
-  expect(await storeEvents(store.statusAddress, "peersDamaged")).toBe(1)
-  await store.stop()
-  expect(await inspect(store.directory, "city/delft")).toEqual({
-    value: expect.stringContaining("later value"),
-    mismatches: 0
-  })
-}, 240_000)
+    await store.restart()
+    await awaitCondition(
+      "a new replica",
+      async () => (await storeEvents(store.statusAddress, "snapshotsApplied")) > 0 || undefined
+    )
+    await awaitReplicated(cluster.stores)
+    expect(await storeEvents(store.statusAddress, "peersDamaged")).toBe(1)
+    await store.stop()
+    expect(await inspect(store.directory, "city/delft")).toEqual({
+      value: expect.stringContaining("later value"),
+      mismatches: 0
+    })
+  },
+  240_000
+)
 
 test("a read that meets a misplaced page halts only its replica, and the store repairs its file", async () => {
   await using cluster = await startCluster({

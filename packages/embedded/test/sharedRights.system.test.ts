@@ -15,6 +15,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { huntTest } from "../../../scripts/sample.ts"
 import { open } from "../src/clients/open.ts"
 import { errorOf, startProcess, until } from "./sharingProcesses.ts"
 
@@ -86,7 +87,7 @@ describe.skipIf(process.getuid?.() !== 0).concurrent("other users (skipped witho
     expect(await own.run((self) => self.kv.getString("k"))).toBe("1")
   })
 
-  test("root that has changed only its effective user opens a store with read-only markers", async () => {
+  huntTest("root that has changed only its effective user opens a store with read-only markers", async () => {
     const directory = newDirectory(0o700)
     await using program = startProcess()
     await program.run(async (self, path) => (await self.open(path)).close(), directory)
@@ -172,7 +173,7 @@ const imitateWindows = async (self, folder) => {
   Object.defineProperty(process, "platform", { value: "win32" })
 }
 
-test("on Windows a third process joins, and a stopped guest of the last owner keeps no process out", async () => {
+huntTest("on Windows a third process joins, and a stopped guest of the last owner keeps no process out", async () => {
   const [directory, pipes] = [newPath(), newPath()]
   mkdirSync(pipes)
   await using first = startProcess()

@@ -14,6 +14,7 @@ import {
   runScoped
 } from "@reefkv/engine/testing"
 import { Effect, Exit, Scope } from "effect"
+import { isHunt } from "../../../scripts/sample.ts"
 import { makeRocksdbStore, type RocksdbStore } from "../src/store.ts"
 import { newPath, temporaryDirectory } from "./temporary.ts"
 
@@ -44,7 +45,7 @@ const makeCrashStore = Effect.fnUntraced(function* (writeBufferBytes: number) {
   return store
 })
 
-crashSuite("rocksdb", { make: makeCrashStore(32 * 1024 * 1024), runs: 0.5 })
+if (isHunt) crashSuite("rocksdb", { make: makeCrashStore(32 * 1024 * 1024), runs: 0.5 })
 crashSuite("rocksdb with a flush every few writes", { make: makeCrashStore(16 * 1024), runs: 0.5 })
 
 const numberOf = (found: Uint8Array | undefined): number =>

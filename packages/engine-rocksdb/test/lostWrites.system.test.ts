@@ -5,6 +5,7 @@ import { join } from "node:path"
 import { EngineError, WriteBatch } from "@reefkv/engine"
 import { dumpView, runScoped } from "@reefkv/engine/testing"
 import { Cause, Effect, Exit } from "effect"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { loadBinding } from "../src/binding.ts"
 import { rocksdbRemains } from "../src/remains.ts"
 import { makeRocksdbEngine } from "../src/store.ts"
@@ -60,7 +61,7 @@ function* accidentsOf(name: string, files: Map<string, Buffer>, old: Map<string,
   }
 }
 
-test.each(["closed", "killed"])(
+test.each(sampleOf(["closed", "killed"], (state) => state === "killed"))(
   "no fault in a file of a %s store goes unnoticed",
   (state) =>
     runScoped(

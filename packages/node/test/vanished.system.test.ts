@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { freeAddresses } from "../src/testing/freeAddresses.ts"
 import { makeWorkplace, startCluster } from "../src/testing/TestCluster.ts"
 
@@ -17,7 +18,7 @@ test("the guide has the section", () => {
   expect(readFileSync(join(import.meta.dir, "../../../docs/guide/recovery.md"), "utf8")).toContain(`## ${section}\n`)
 })
 
-test.each(["sqlite", "rocksdb"])(
+test.each(sampleOf(["sqlite", "rocksdb"], (engine) => engine === "sqlite"))(
   "a store on %s exits, is refused without its directory, and runs again with it",
   async (engine) => {
     await using cluster = await startCluster({ stores: 1, engine })

@@ -4,6 +4,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Exit, Scope } from "effect"
+import { huntTest } from "../../../scripts/sample.ts"
 import { startLocalCluster } from "../../node/src/index.ts"
 import { awaitCondition, quickStoreFlags } from "../../node/src/testing/index.ts"
 import { connect } from "../../reefkv/src/index.ts"
@@ -43,7 +44,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "a lack of file descriptors fails only the query, and the next one works",
   async () => {
     const code = `
@@ -113,7 +114,7 @@ test.skipIf(Bun.which("prlimit") === null)(
   timeoutMs
 )
 
-test(
+huntTest(
   "a missing temporary folder fails only SQL, until it is created",
   async () => {
     const code = `

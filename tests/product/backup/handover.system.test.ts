@@ -4,6 +4,7 @@ import { cpSync, writeFileSync } from "node:fs"
 import { awaitCondition } from "@reefkv/node/testing"
 import { collection, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
 import driver from "../../../packages/reefkv/src/unstorage.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { orders } from "./container.ts"
 import { startContainer } from "./containers.ts"
 import { nextAnswer } from "./holderAnswers.ts"
@@ -111,7 +112,7 @@ const copies = collection("copies", { key: [String], value: unchecked() })
 const names = collection("names", { key: [Number], value: unchecked<{ name: string }>(), unique: ["name"] })
 const countIn = (db) => db.in(orders).count()
 
-for (const [name, call, expected] of [
+const standbyCalls = [
   [
     "send",
     (db) =>
@@ -144,7 +145,9 @@ for (const [name, call, expected] of [
         .then(() => countIn(db)),
     0
   ]
-] as const) {
+] as const
+
+for (const [name, call, expected] of sampleOf(standbyCalls, (_, at) => at % 5 === 0)) {
   test.concurrent(
     `${name} on a standby acts on the changes that the holder has not sent yet`,
     async () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { huntTest, sampleOf } from "../../../scripts/sample.ts"
 import { orders } from "./container.ts"
 import { holderIn, nextAnswer } from "./holderAnswers.ts"
 import { makePrograms } from "./programs.ts"
@@ -18,11 +19,13 @@ const archivedOrders = async ({ at }) => {
   return await copy.in(orders).count()
 }
 
-for (const [name, before, after] of [
+const deploys = [
   ["an owner", {}, {}],
   ["a guest", {}, {}],
   ["a new key", { key }, { key: newKey, oldKeys: [key] }]
-] as const) {
+] as const
+
+for (const [name, before, after] of sampleOf(deploys, ([name]) => name === "a guest")) {
   test.concurrent(
     `a consumer and an unchanged schedule wait until the holder has closed, with ${name}`,
     async () => {
@@ -105,7 +108,7 @@ test.concurrent(
   timeoutMs
 )
 
-test(
+huntTest(
   "flushBackup sends the commits of a cluster",
   async () => {
     await using programs = makePrograms()

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open as openByteStore } from "@reefkv/embedded"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })
 const pageBytes = 4_096
@@ -91,7 +92,7 @@ test(
   timeoutMs
 )
 
-test.each([[{}], [{ durable: true }]] as const)(
+test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 0))(
   "after a restart the new commits of a damaged database and its raw writes reach the log: %j",
   async (options) => {
     using world = makeWorld(options)
@@ -117,7 +118,7 @@ test.each([[{}], [{ durable: true }]] as const)(
   timeoutMs
 )
 
-test.each([[{}], [{ durable: true }]] as const)(
+test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 1))(
   "a writer does not catch up from damaged rows: %j",
   async (options) => {
     using world = makeWorld(options)
@@ -135,7 +136,7 @@ test.each([[{}], [{ durable: true }]] as const)(
   timeoutMs
 )
 
-test.each([[{}], [{ restoreIfEmpty: true }], [{ durable: true }]] as const)(
+test.each(sampleOf([[{}], [{ restoreIfEmpty: true }], [{ durable: true }]] as const, (_, at) => at === 1))(
   "an older copy of the store does not continue the archive, and the right one does: %j",
   async (options) => {
     using world = makeWorld(options)

@@ -6,6 +6,7 @@ import { startTikv } from "../../../packages/client/test/tikv/startTikv.ts"
 import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
 import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { collection, connect, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { Reader } from "../guide/Reader.ts"
 import { makePrograms } from "./programs.ts"
 
@@ -109,7 +110,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "the flush of the guide also sends the last raw keys",
   async () => {
     await using programs = makePrograms({ no_proxy: "*" })

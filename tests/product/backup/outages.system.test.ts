@@ -3,6 +3,7 @@ import { expect, test } from "bun:test"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { silentServer } from "../restore/silentServer.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"
@@ -28,7 +29,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "a node with restoreIfEmpty does not open while its archive cannot be read",
   async () => {
     await using programs = makePrograms()

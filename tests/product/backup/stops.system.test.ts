@@ -99,7 +99,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "a flush includes the first raw keys of a cluster with API version v1, which was empty when its writer started",
   async () => {
     await using programs = makePrograms()

@@ -13,6 +13,7 @@ import { startTikv } from "../../../packages/client/test/tikv/startTikv.ts"
 import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
 import { jsonAt, runAt, startAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { collection, connect, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 
 const rows = collection("rows", { key: [Number], value: unchecked<number>() })
 const textAt = async (address: string, ...args: Array<string>) => [await runAt(address, ...args)].flat().join("\n")
@@ -193,7 +194,7 @@ test("compare refuses one database as both sides, and --follow names what does n
   }
 })
 
-test("Ctrl-C of a continuous backup sends the last raw keys of a cluster", async () => {
+huntTest("Ctrl-C of a continuous backup sends the last raw keys of a cluster", async () => {
   await using workplace = makeWorkplace()
   await using tikv = await startTikv({ apiVersion: "V2" })
   await using db = await connect(tikv.address, { apiVersion: "V2" })

@@ -146,7 +146,7 @@ huntTest(
   timeoutMs
 )
 
-test(
+huntTest(
   "a directory that becomes a node without the option is noticed, and so is a node with another archive and key",
   async () => {
     await using programs = makePrograms()
@@ -166,7 +166,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "--follow sends the last changes of a cluster when it is stopped",
   async () => {
     await using programs = makePrograms()

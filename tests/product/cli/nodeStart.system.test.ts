@@ -4,6 +4,7 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses, makeWorkplace } from "@reefkv/node/testing"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 
 const timeoutMs = 180_000
 const probe = async (address: string, path: string, method = "GET") => {
@@ -11,7 +12,7 @@ const probe = async (address: string, path: string, method = "GET") => {
   return `${response.status} ${(await response.text()).trim()}`
 }
 
-test(
+huntTest(
   "an address to listen on that the machine lacks is refused, and nothing is written",
   async () => {
     await using workplace = makeWorkplace()

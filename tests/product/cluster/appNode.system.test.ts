@@ -2,8 +2,16 @@
 import { expect, test } from "bun:test"
 import { existsSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition, directoryBytes, freeAddresses, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import {
+  awaitCondition,
+  commandOf,
+  directoryBytes,
+  freeAddresses,
+  makeWorkplace,
+  spawnProcess
+} from "@reefkv/node/testing"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { checkReports } from "../checkReports.ts"
 import { unpack } from "../releases/archives.ts"
 import { definitions, users } from "../releases/sample.ts"
@@ -47,7 +55,7 @@ test(
       return (status.is_well && allVote(status)) || undefined
     })
     // Another process gets an answer from this node while the application's thread is blocked.
-    const { stdout } = Bun.spawnSync([process.execPath, main, "ctl", "--pd", peers[0], "status"])
+    const { stdout } = Bun.spawnSync([...commandOf(main), "ctl", "--pd", peers[0], "status"])
     expect(`${stdout}`).toMatch(/^members +(\S+ (leader|follower),? ?){3}$/m)
 
     await checkReports(second, first, 30)
@@ -76,7 +84,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "a node without its peers, at a taken address, or with a wrong setting gives the cause",
   async () => {
     await using workplace = makeWorkplace()
@@ -101,7 +109,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "the end of the node's thread is an event, and the next open starts it again",
   async () => {
     await using workplace = makeWorkplace()

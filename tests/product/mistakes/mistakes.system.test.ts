@@ -1,4 +1,6 @@
-/** One form of each typical mistake. allForms.hunt.test.ts tests all forms, with more seeds for the mended ones. */
+/** One form of the typical mistakes. allForms.hunt.test.ts tests all forms, with more seeds for the mended ones. */
+
+import { sampleOf } from "../../../scripts/sample.ts"
 import { mistakes } from "./programs.ts"
 import { testMistake } from "./testMistake.ts"
 
@@ -9,6 +11,9 @@ const laterSeeds = {
   "clocks that must agree": 8
 }
 
-for (const [mistake, forms] of Object.entries(mistakes)) {
+/** In CI, simulation/simulate.system.test.ts finds the mistakes before these. */
+const inCi = sampleOf(Object.entries(mistakes), (_, at) => at >= 4)
+
+for (const [mistake, forms] of inCi) {
   testMistake(mistake, Object.values(forms)[0], 1, laterSeeds[mistake])
 }

@@ -9,6 +9,7 @@ import { Peer } from "../../../packages/core/src/raftstore/state/Peer.ts"
 import { RegionSize } from "../../../packages/core/src/raftstore/state/regionSize.ts"
 import { FileWorker } from "../../../packages/engine-sqlite/src/worker/FileWorker.ts"
 import { collection, type Database, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { holdingTime, type VirtualStore, virtualStore } from "../virtualStore.ts"
 
 setDefaultTimeout(120_000)
@@ -131,7 +132,7 @@ test("an idle store deletes expired raw keys and counters, and the last version 
   expect(world.parts[0].storage.cleaned()).toMatchObject({ versions: 2 * (1 + added), expiredKeys: 1 })
 })
 
-test.each([0, -hour, hour])(
+test.each(sampleOf([0, -hour, hour], (ms) => ms < 0))(
   "timestamps rise across a kill of an idle store, if the clock is then set by %d ms",
   async (byMs) => {
     await db.in(rows).put([1], "second")

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { cpSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
 import { copyRunningStore } from "@reefkv/engine/testing"
-import { awaitCondition, directoryBytes, makeWorkplace } from "@reefkv/node/testing"
+import { awaitCondition, commandOf, directoryBytes, makeWorkplace } from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { WriteBatch } from "../../../packages/engine/src/index.ts"
 import { connect } from "../../../packages/engine-sqlite/src/file/connection.ts"
@@ -34,8 +34,7 @@ const expectRefusal = async (directory: string, message: RegExp, options = {}) =
 const salvaged = async (directory: string) => {
   const main = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const { exitCode, stderr } = Bun.spawnSync([
-    process.execPath,
-    main,
+    ...commandOf(main),
     "ctl",
     "--data",
     directory,

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open as openBytes } from "@reefkv/embedded"
 import { rowSum } from "@reefkv/engine"
+import { commandOf } from "@reefkv/node/testing"
 import { collection, type DatabaseEvent, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-only-copy-"))
@@ -74,7 +75,7 @@ test.each([
       expect([await db.in(notes).get(1), await db.in(notes).get(999)]).toEqual(["new", textOf(999)])
     }
     const cli = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
-    const { exitCode, stdout } = Bun.spawnSync([process.execPath, cli, "ctl", "--data", directory, "status"])
+    const { exitCode, stdout } = Bun.spawnSync([...commandOf(cli), "ctl", "--data", directory, "status"])
     expect([exitCode, String(stdout)]).toEqual([1, expect.stringContaining("the data is damaged: ")])
   },
   timeoutMs

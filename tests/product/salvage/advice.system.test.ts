@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { join } from "node:path"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { compareSalvage, makeSamples } from "./trials.ts"
 import { checkReads } from "./workload.ts"
@@ -49,29 +50,33 @@ describe.each(["sqlite", "rocksdb"] as const)("%s", (engine) => {
   afterAll(() => shared[Symbol.dispose]())
 
   const cases = filesOf[engine].flatMap(([name, isSpare]) => Object.keys(damages).map((how) => [how, name, isSpare]))
-  test.each(cases)("the advice for a %s %s works", async (how, part, isSpare) => {
-    using files = scratch()
-    const { directory, model } = samples.killed
-    const names = fs.readdirSync(join(directory, "store"), { recursive: true, encoding: "utf8" })
-    const name = join(
-      "store",
-      names.sort().findLast((one) => one.includes(part) && !/-(wal|shm)$/.test(one))
-    )
-    const opened = join(files.root, "opened")
-    for (const copy of [files.source, opened]) {
-      fs.cpSync(directory, copy, { recursive: true })
-      damages[how](join(copy, name))
+  // In CI, the files take turns with the kinds of damage.
+  test.each(sampleOf(cases, (_, at) => at % 3 === Math.floor(at / 3) % 3))(
+    "the advice for a %s %s works",
+    async (how, part, isSpare) => {
+      using files = scratch()
+      const { directory, model } = samples.killed
+      const names = fs.readdirSync(join(directory, "store"), { recursive: true, encoding: "utf8" })
+      const name = join(
+        "store",
+        names.sort().findLast((one) => one.includes(part) && !/-(wal|shm)$/.test(one))
+      )
+      const opened = join(files.root, "opened")
+      for (const copy of [files.source, opened]) {
+        fs.cpSync(directory, copy, { recursive: true })
+        damages[how](join(copy, name))
+      }
+      const refusal = await refusalOf(opened, engine)
+      if (refusal !== undefined) expect(refusal).toContain("salvage NEW_DIR")
+      // Reads and the scrub can find the damage later, and give the same advice.
+      const { differing, silent } = await compareSalvage(files.source, files.target, model)
+      expect(isSpare ? differing : silent).toEqual([])
+      if (!/put (it )?back/.test(refusal ?? "")) return
+      fs.cpSync(join(directory, name), join(opened, name))
+      await using db = await open(opened, { engine })
+      expect(await checkReads(db, model)).toEqual({ wrong: 0, failed: 0 })
     }
-    const refusal = await refusalOf(opened, engine)
-    if (refusal !== undefined) expect(refusal).toContain("salvage NEW_DIR")
-    // Reads and the scrub can find the damage later, and give the same advice.
-    const { differing, silent } = await compareSalvage(files.source, files.target, model)
-    expect(isSpare ? differing : silent).toEqual([])
-    if (!/put (it )?back/.test(refusal ?? "")) return
-    fs.cpSync(join(directory, name), join(opened, name))
-    await using db = await open(opened, { engine })
-    expect(await checkReads(db, model)).toEqual({ wrong: 0, failed: 0 })
-  })
+  )
 
   test("a salvage that fails does not advise a salvage", async () => {
     using files = scratch()

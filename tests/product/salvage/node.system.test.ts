@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { cpSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
 import { join } from "node:path"
-import { freeAddresses } from "@reefkv/node/testing"
+import { commandOf, freeAddresses } from "@reefkv/node/testing"
 import { open } from "../../../packages/reefkv/src/index.ts"
 import { salvage, scratch } from "./support.ts"
 
@@ -38,8 +38,7 @@ test.each(["scheduler", "scheduler/raft.journal0"])(
     rmSync(join(files.source, name), { recursive: true })
     const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
     const { exitCode, stdout } = Bun.spawnSync([
-      process.execPath,
-      program,
+      ...commandOf(program),
       "ctl",
       "--data",
       files.source,

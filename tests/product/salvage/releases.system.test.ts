@@ -76,30 +76,36 @@ const lockCounts = {
   "d6b86d60/nodes-killed": 63
 }
 
-test.each([
-  ["d6b86d60/nodes-killed", "node-1"],
-  ["d6b86d60/cluster-rocksdb-killed", "store-1"],
-  ["7633188e/nodes-killed", "node-1"],
-  ["7633188e/cluster-rocksdb-killed", "store-1"],
-  ["644d2310/nodes-killed", "node-1"],
-  // Store 2 of this sample was killed before it had the last transaction. The other two stores have it.
-  ["644d2310/cluster-rocksdb-killed", "store-1"],
-  ["8ea99af8/nodes-killed", "node-1"],
-  ["8ea99af8/cluster-rocksdb-killed", "store-2"],
-  ["fcf6233d/nodes-killed", "node-1"],
-  ["fcf6233d/cluster-rocksdb-killed", "store-2"],
-  ["7d13fa79/nodes-killed", "node-1"],
-  ["7d13fa79/cluster-rocksdb-killed", "store-2"],
-  ["906a403c/nodes-killed", "node-1"],
-  ["906a403c/cluster-rocksdb-killed", "store-2"],
-  ["ba76eb20/nodes-killed", "node-1"],
-  ["ba76eb20/cluster-rocksdb-killed", "store-2"],
-  ["384ad4f6/nodes-killed", "node-1"],
-  ["384ad4f6/cluster-rocksdb-killed", "store-2"],
-  ["8e2259ae/nodes-killed", "node-1"],
-  ["8e2259ae/cluster-rocksdb-killed", "store-2"],
-  ["306224a8/cluster-sqlite-killed", "store-1"]
-])("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
+// The newest release comes first. CI has that one and the oldest.
+test.each(
+  sampleOf(
+    [
+      ["d6b86d60/nodes-killed", "node-1"],
+      ["d6b86d60/cluster-rocksdb-killed", "store-1"],
+      ["7633188e/nodes-killed", "node-1"],
+      ["7633188e/cluster-rocksdb-killed", "store-1"],
+      ["644d2310/nodes-killed", "node-1"],
+      // Store 2 of this sample was killed before it had the last transaction. The other two stores have it.
+      ["644d2310/cluster-rocksdb-killed", "store-1"],
+      ["8ea99af8/nodes-killed", "node-1"],
+      ["8ea99af8/cluster-rocksdb-killed", "store-2"],
+      ["fcf6233d/nodes-killed", "node-1"],
+      ["fcf6233d/cluster-rocksdb-killed", "store-2"],
+      ["7d13fa79/nodes-killed", "node-1"],
+      ["7d13fa79/cluster-rocksdb-killed", "store-2"],
+      ["906a403c/nodes-killed", "node-1"],
+      ["906a403c/cluster-rocksdb-killed", "store-2"],
+      ["ba76eb20/nodes-killed", "node-1"],
+      ["ba76eb20/cluster-rocksdb-killed", "store-2"],
+      ["384ad4f6/nodes-killed", "node-1"],
+      ["384ad4f6/cluster-rocksdb-killed", "store-2"],
+      ["8e2259ae/nodes-killed", "node-1"],
+      ["8e2259ae/cluster-rocksdb-killed", "store-2"],
+      ["306224a8/cluster-sqlite-killed", "store-1"]
+    ],
+    ([archive], at) => at < 2 || archive.startsWith("306224a8")
+  )
+)("a salvage of one member of %s has its keys, and says that others may have more", async (archive, member) => {
   using files = await unpack(archive)
   const target = join(files.directory, "saved")
   const { losses, unverified } = await salvage(join(files.directory, member), target)

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { packKey } from "@reefkv/database"
 import { open as openKv } from "@reefkv/embedded"
 import { openLoader, salvageToStage } from "@reefkv/embedded/tools"
-import { directoryBytes } from "@reefkv/node/testing"
+import { commandOf, directoryBytes } from "@reefkv/node/testing"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
 import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
@@ -159,8 +159,7 @@ test("the command exits with 4, and the copy keeps the time and has no older val
   inFile("data.db", flipAt("new note"))(files.source)
   const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const { exitCode, stdout } = Bun.spawnSync([
-    process.execPath,
-    program,
+    ...commandOf(program),
     "ctl",
     "--data",
     files.source,

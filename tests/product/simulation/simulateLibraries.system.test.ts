@@ -14,6 +14,7 @@ import { simulate } from "reefkv/testing"
 import { JobOutcomes } from "../../../packages/reefkv/src/simulation/JobOutcomes.ts"
 import { planOf } from "../../../packages/reefkv/src/simulation/Plan.ts"
 import { runSeed } from "../../../packages/reefkv/src/simulation/runSeed.ts"
+import { huntTest, sampleOf } from "../../../scripts/sample.ts"
 
 setDefaultTimeout(120_000)
 
@@ -126,10 +127,15 @@ test("a log is really written, and neither it nor a cached key changes the run",
   }
 })
 
-test.each([
-  ["globalThis", globalThis, () => open("never-created.db")],
-  ["a module's variable", {}, () => connect("127.0.0.1:1")]
-])("a database and a consumer in %s belong to the process that uses them", async (_, holder, openIt) => {
+test.each(
+  sampleOf(
+    [
+      ["globalThis", globalThis, () => open("never-created.db")],
+      ["a module's variable", {}, () => connect("127.0.0.1:1")]
+    ],
+    (_, at) => at === 0
+  )
+)("a database and a consumer in %s belong to the process that uses them", async (_, holder, openIt) => {
   const shared = holder as { database?: Promise<Database>; consumer?: Consumer }
   const database = () => (shared.database ??= openIt())
   const start = async (_, { name, state }) => {
@@ -213,7 +219,7 @@ test("a handler that has not read its signal succeeds after a pause beyond its l
   expect(story).not.toContain("job-failed")
 })
 
-test("a handler that returns after its timeout, or at its signal, has not succeeded", async () => {
+huntTest("a handler that returns after its timeout, or at its signal, has not succeeded", async () => {
   const warnings = spyOn(process, "emitWarning").mockImplementation(() => {})
   const receipts = queue("receipts", { value: unchecked() })
   try {

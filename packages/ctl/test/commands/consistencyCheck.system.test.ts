@@ -11,6 +11,7 @@ import {
   storeRegions
 } from "@reefkv/node/testing"
 import { Effect } from "effect"
+import { huntTest } from "../../../../scripts/sample.ts"
 import { runAt } from "../support/runCtl.ts"
 
 const plant = (directory: string, key: string) =>
@@ -50,28 +51,32 @@ const withOldLeaders = (pd: string) =>
     }
   })
 
-test("replicas are equal, also after their leader has moved, until a value is changed on one store", async () => {
-  await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
-  const pd = cluster.scheduler.address
-  expect(await runAt(pd, "put", "city/delft", "Delft")).toEqual(["stored"])
-  await awaitReplicated(cluster.stores)
-  expect(await runAt(pd, "consistency-check")).toEqual(["1 region of 1: all replicas have the same data"])
-  await using outdated = withOldLeaders(pd)
-  expect(await runAt(outdated.url.host, "consistency-check")).toEqual([
-    "1 region of 1: all replicas have the same data"
-  ])
+huntTest(
+  "replicas are equal, also after their leader has moved, until a value is changed on one store",
+  async () => {
+    await using cluster = await startCluster({ stores: 3, engine: "sqlite", storeFlags: steadyLeaderFlags })
+    const pd = cluster.scheduler.address
+    expect(await runAt(pd, "put", "city/delft", "Delft")).toEqual(["stored"])
+    await awaitReplicated(cluster.stores)
+    expect(await runAt(pd, "consistency-check")).toEqual(["1 region of 1: all replicas have the same data"])
+    await using outdated = withOldLeaders(pd)
+    expect(await runAt(outdated.url.host, "consistency-check")).toEqual([
+      "1 region of 1: all replicas have the same data"
+    ])
 
-  const [region] = await storeRegions(cluster.stores[0]!.statusAddress)
-  const leader = await leaderOf(cluster.stores, region!.id)
-  const other = cluster.stores.find((store) => store !== leader)!
-  await other.stop()
-  await plant(other.directory, "city/delft")
-  await other.restart()
-  await awaitReplicated(cluster.stores)
-  const found = String(await runAt(pd, "consistency-check", String(region!.id)))
-  expect(found).toMatch(/^REGION {2}RESULT/)
-  expect(found).toContain(`different  store ${other.storeId} differs from the leader`)
-}, 120_000)
+    const [region] = await storeRegions(cluster.stores[0]!.statusAddress)
+    const leader = await leaderOf(cluster.stores, region!.id)
+    const other = cluster.stores.find((store) => store !== leader)!
+    await other.stop()
+    await plant(other.directory, "city/delft")
+    await other.restart()
+    await awaitReplicated(cluster.stores)
+    const found = String(await runAt(pd, "consistency-check", String(region!.id)))
+    expect(found).toMatch(/^REGION {2}RESULT/)
+    expect(found).toContain(`different  store ${other.storeId} differs from the leader`)
+  },
+  120_000
+)
 
 test("two replicas that 0.6 has halted are resumed, and then outvote the leader that differs", async () => {
   const storeFlags = { "raftstore.consistency-check-interval": "0ms" }

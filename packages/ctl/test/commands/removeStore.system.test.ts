@@ -12,7 +12,7 @@ const awaitOutput = (text: string, pd: string, ...args: ReadonlyArray<string>) =
     String(await runAt(pd, ...args)).includes(text) ? true : undefined
   )
 
-test(
+huntTest(
   "a running store is removed and no longer ready, and the command can be repeated",
   async () => {
     await using cluster = await startCluster({ stores: 3, engine: "memory" })

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { commandOf } from "@reefkv/node/testing"
+import { huntTest } from "../../../../scripts/sample.ts"
 import { definition } from "./files.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-files-"))
@@ -33,7 +34,7 @@ test("an import names the bad line and continues there, and an export replaces a
   expect(readdirSync(root).sort()).toEqual(["app.db", "in.csv", "out.csv"])
 })
 
-test("a spreadsheet on standard input is read with the flags that the errors name", async () => {
+huntTest("a spreadsheet on standard input is read with the flags that the errors name", async () => {
   const file = "Members, March\r\n\r\nid;name;joined\r\n8;Eve;4 Mar 2026\r\n9;Max;05.03.2026\r\n"
   const imported = (...flags: Array<string>) =>
     run(people("import", "-", "--format", "csv", "--definition", definition, ...flags), file)
@@ -41,14 +42,14 @@ test("a spreadsheet on standard input is read with the flags that the errors nam
   expect(await imported("--header-line=3", "--date-order=dmy", "--from-line=5")).toBe("0 1 row stored")
 })
 
-test("a title is skipped with a note, and --null says what NULL means", async () => {
+huntTest("a title is skipped with a note, and --null says what NULL means", async () => {
   const args = people("import", "-", "--format", "csv", "--definition", definition, "--null", "NULL")
   expect(await run(args, "Members\nid,name,note\n11,Kim,NULL\n")).toBe(
     "0 1 row stored\nnote: the header is in line 2, and the title above it was skipped"
   )
 })
 
-test("an import of a JSON array names the bad row, and continues there", async () => {
+huntTest("an import of a JSON array names the bad row, and continues there", async () => {
   const args = people("import", "-", "--definition", definition)
   const file = '[{"id":12,"name":"Lea"},{"id":13,"name":"Jon","x":1}]'
   expect(await run(args, file)).toMatch(/^1 .*, row 2: .*1 row before row 2 is stored.*--from-row 2$/)

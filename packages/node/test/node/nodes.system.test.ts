@@ -191,22 +191,28 @@ describe.skipIf(process.platform !== "linux")("nodes", () => {
     expect((await api(11, "stores")).count).toBe(3)
   }, 120_000)
 
-  test("a node that leads the schedulers stops its store only when another one leads", async () => {
-    const steps = []
-    const logger = Logger.make(({ message }) => `${message}`.includes("leads the group") && steps.push("a new leader"))
-    const emit = ({ type }) => type === "StoreStopping" && steps.push("the store stops")
-    await using machines = makeMachines((node) =>
-      node.pipe(
-        Effect.provide(Logger.layer([logger])),
-        Effect.provideService(StoreEvents, { listening: () => true, emit })
+  huntTest(
+    "a node that leads the schedulers stops its store only when another one leads",
+    async () => {
+      const steps = []
+      const logger = Logger.make(
+        ({ message }) => `${message}`.includes("leads the group") && steps.push("a new leader")
       )
-    )
-    const peers = [41, 42, 43]
-    await awaitReplicasOn(41, await Promise.all(peers.map((machine) => machines.start(machine, peers))))
-    await awaitVoters(41, peers)
-    const { name } = await api(41, "leader")
-    steps.length = 0
-    await machines.stop(peers.find((machine) => addressOf(machine) === name))
-    expect(steps).toEqual(["a new leader", "the store stops"])
-  }, 120_000)
+      const emit = ({ type }) => type === "StoreStopping" && steps.push("the store stops")
+      await using machines = makeMachines((node) =>
+        node.pipe(
+          Effect.provide(Logger.layer([logger])),
+          Effect.provideService(StoreEvents, { listening: () => true, emit })
+        )
+      )
+      const peers = [41, 42, 43]
+      await awaitReplicasOn(41, await Promise.all(peers.map((machine) => machines.start(machine, peers))))
+      await awaitVoters(41, peers)
+      const { name } = await api(41, "leader")
+      steps.length = 0
+      await machines.stop(peers.find((machine) => addressOf(machine) === name))
+      expect(steps).toEqual(["a new leader", "the store stops"])
+    },
+    120_000
+  )
 })

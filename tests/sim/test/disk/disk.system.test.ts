@@ -8,7 +8,7 @@ import { loadBinding } from "@reefkv/engine-rocksdb"
 import type { DiskCall, SimStore } from "@reefkv/sim"
 import { epochOf } from "@reefkv/wire"
 import { Effect } from "effect"
-import { ciOrHunt } from "../../../../scripts/sample.ts"
+import { ciOrHunt, huntTest } from "../../../../scripts/sample.ts"
 import { replayDisks } from "../../src/disk/replay.ts"
 import type { Run } from "../../src/Run.ts"
 import { runSeed } from "../../src/runSeed.ts"
@@ -129,18 +129,22 @@ test("a store with an unreadable ident does not start", () =>
   }))
 
 for (const seed of [4]) {
-  test(`the disk calls of a run give the same data on SQLite and RocksDB, also after every crash (seed ${seed})`, async () => {
-    const rocksdb = await Effect.runPromise(loadBinding())
-    let disks: ReadonlyMap<string, ReadonlyArray<DiskCall>> = new Map()
-    const { failure } = runSeed(mix, seed, { disks: (calls) => (disks = calls) })
-    expect(failure).toBeUndefined()
-    const { calls, crashes, copies, flips } = replayDisks(disks, seed, 10)
-    expect(replayDisks(disks, seed, 10, rocksdb).copies).toBeGreaterThan(copies + 10)
-    expect(calls).toBeGreaterThan(300)
-    expect(crashes).toBeGreaterThan(1)
-    expect(copies).toBeGreaterThan(20)
-    expect(flips).toBeGreaterThan(20)
-  }, 120_000)
+  huntTest(
+    `the disk calls of a run give the same data on SQLite and RocksDB, also after every crash (seed ${seed})`,
+    async () => {
+      const rocksdb = await Effect.runPromise(loadBinding())
+      let disks: ReadonlyMap<string, ReadonlyArray<DiskCall>> = new Map()
+      const { failure } = runSeed(mix, seed, { disks: (calls) => (disks = calls) })
+      expect(failure).toBeUndefined()
+      const { calls, crashes, copies, flips } = replayDisks(disks, seed, 10)
+      expect(replayDisks(disks, seed, 10, rocksdb).copies).toBeGreaterThan(copies + 10)
+      expect(calls).toBeGreaterThan(300)
+      expect(crashes).toBeGreaterThan(1)
+      expect(copies).toBeGreaterThan(20)
+      expect(flips).toBeGreaterThan(20)
+    },
+    120_000
+  )
 }
 
 test("bytes that a run corrupts are corrupted in SQLite's files too, with the same errors", () => {

@@ -1,6 +1,6 @@
 /** The generic runs, and tests that their checks find violations. */
 import { expect, setDefaultTimeout, test } from "bun:test"
-import { sampleOf } from "../../../../scripts/sample.ts"
+import { huntTest, sampleOf } from "../../../../scripts/sample.ts"
 import type { Run } from "../../src/Run.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import type { Workload } from "../../src/Workload.ts"
@@ -20,12 +20,12 @@ test("there are 34 different generic runs", () => {
   expect(new Set(genericRuns.map(({ clients, faults }) => `${clients} ${[...faults].sort().join("")}`)).size).toBe(27)
 })
 
-/** CI runs the scripted plots, the simplest run with each kind of fault, and below that with all kinds at once. */
+/** CI runs the scripted plots, the simplest run with each kind of fault, and the run with all kinds at once. */
 const simplest = ["", ..."UPRSCX"].map((fault) => genericRuns.find(({ faults }) => faults.includes(fault)))
 const onlyInHunt = genericRuns.filter((run) => !simplest.includes(run)).map(({ name }) => named(name))
 
 // Each run itself asserts that its faults have happened.
-for (const workload of sampleOf(genericWorkloads, (one) => !onlyInHunt.includes(one))) {
+for (const workload of sampleOf(genericWorkloads, (one) => one === everything || !onlyInHunt.includes(one))) {
   test(workload.name, () => {
     const { failure, counts, virtualMs } = runSeed(workload, seed)
     expect(failure).toBeUndefined()
@@ -35,7 +35,7 @@ for (const workload of sampleOf(genericWorkloads, (one) => !onlyInHunt.includes(
   })
 }
 
-test("a seed with all kinds of faults gives the same run again", () => {
+huntTest("a seed with all kinds of faults gives the same run again", () => {
   const first = runSeed(everything, seed)
   expect(first.failure).toBeUndefined()
   expect(runSeed(everything, seed)).toEqual(first)
@@ -55,7 +55,7 @@ const withOther = (workload: Workload, act: (other: ReturnType<Run["client"]>) =
   }
 })
 
-test("a lost write and a value that the client did not write are found", () => {
+huntTest("a lost write and a value that the client did not write are found", () => {
   const loses = withOther(named("basic"), (other) => other.delete("g00-0000", () => {}))
   expect(runSeed(loses, seed).failure).toContain("the acknowledged key g00-0000 is missing")
   const adds = withOther(named("basic"), (other) => other.put("g00-9999", () => {}))
@@ -64,7 +64,7 @@ test("a lost write and a value that the client did not write are found", () => {
   expect(runSeed(changes, seed).failure).toContain('g00-0000 is "other" and should be "x 0 0 0 y')
 })
 
-test("a log that is never compacted and a region that is not split are found", () => {
+huntTest("a log that is never compacted and a region that is not split are found", () => {
   const without = (change: Partial<RunOptions["store"]>) => (options: RunOptions) => ({
     ...options,
     store: { ...options.store, ...change }

@@ -1,7 +1,7 @@
 /** Fixed seeds of the workloads with transactions, which are not in the history of operations and not counted there. */
 
 import { expect, test } from "bun:test"
-import { ciOrHunt, isHunt } from "../../../../scripts/sample.ts"
+import { ciOrHunt, huntTest, isHunt } from "../../../../scripts/sample.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { append } from "../../src/workloads/append.ts"
 import { bank } from "../../src/workloads/bank.ts"
@@ -60,15 +60,19 @@ test("reservations hold writers up while leaders and regions change, and the rea
   expect(Object.entries(total).filter(([, count]) => count < 3)).toEqual([])
 }, 120_000)
 
-test("the workload serializable has write skew if its transactions use snapshot isolation", () => {
-  let failure: string | undefined
-  for (let seed = 1; seed <= seedsMax && !failure?.startsWith("G2"); seed++) {
-    const result = runSeed(serializableWith("snapshot"), seed)
-    expect(result.counts.checks).toBeUndefined()
-    failure = result.failure
-  }
-  expect(failure).toStartWith("G2")
-}, 120_000)
+huntTest(
+  "the workload serializable has write skew if its transactions use snapshot isolation",
+  () => {
+    let failure: string | undefined
+    for (let seed = 1; seed <= seedsMax && !failure?.startsWith("G2"); seed++) {
+      const result = runSeed(serializableWith("snapshot"), seed)
+      expect(result.counts.checks).toBeUndefined()
+      failure = result.failure
+    }
+    expect(failure).toStartWith("G2")
+  },
+  120_000
+)
 
 test("a new member gets its snapshot once packet loss stops", () => {
   let startedMs = 0
