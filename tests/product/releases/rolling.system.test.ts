@@ -3,7 +3,7 @@ import { test } from "bun:test"
 import { mkdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition } from "@reefkv/node/testing"
-import { huntTest } from "../../../scripts/sample.ts"
+import { ciOrHunt, huntTest } from "../../../scripts/sample.ts"
 import { previousRelease } from "./checkout.ts"
 import { ctl } from "./releasedCluster.ts"
 import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"
@@ -26,7 +26,7 @@ const replaceNodes = async (cluster, some: ReadonlyArray<number>, startNext) => 
 }
 
 test.skipIf(cannotRun)(
-  `no request fails while a cluster of ${version} becomes three nodes, and two go back and forth`,
+  `no request fails while a cluster of ${version} becomes three nodes, and nodes go back and forth`,
   async () => {
     await using cluster = await startRelease()
     const { folder, serves, start, startOld, stop, untilWell } = cluster
@@ -42,7 +42,7 @@ test.skipIf(cannotRun)(
       await untilWell()
     }
     await cluster.untilThreeVote()
-    for (const startNext of [startOld, start]) await replaceNodes(cluster, [1, 2], startNext)
+    for (const startNext of [startOld, start]) await replaceNodes(cluster, ciOrHunt([1], [1, 2]), startNext)
     await cluster.end()
   },
   timeoutMs

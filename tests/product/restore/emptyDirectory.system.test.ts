@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { makePrograms } from "../backup/programs.ts"
 import { look } from "../backup/shop.ts"
 import { archiveOrders } from "./archived.ts"
@@ -37,7 +38,7 @@ test(
   timeoutMs
 )
 
-test(
+huntTest(
   "after a kill it does not open, and one of two new processes finishes the restore",
   async () => {
     await using files = makePrograms()

@@ -9,7 +9,7 @@ import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
 import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
-import { ciOrHunt } from "../../../scripts/sample.ts"
+import { ciOrHunt, sampleOf } from "../../../scripts/sample.ts"
 import { damageAtRandom } from "./damages.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { makeSamples, salvageAfter } from "./trials.ts"
@@ -84,11 +84,16 @@ test("all keys are doubtful in a copy of only the SQLite files of a killed progr
   expect(silent).toEqual([])
 })
 
-test.each([
-  ["an index entry", storedKey("orders", 1n, "reference", "R15/2"), 0],
-  ["the key of the shape", storedKey("orders", 2n), 0],
-  ["the value of the shape", storedKey("orders", 2n), 50]
-])("the indexes are whole after damage to %s and to a row", async (_, key, offset) => {
+test.each(
+  sampleOf(
+    [
+      ["an index entry", storedKey("orders", 1n, "reference", "R15/2"), 0],
+      ["the key of the shape", storedKey("orders", 2n), 0],
+      ["the value of the shape", storedKey("orders", 2n), 50]
+    ],
+    (_, at) => at !== 1
+  )
+)("the indexes are whole after damage to %s and to a row", async (_, key, offset) => {
   const damage = inFile("data.db", (bytes) => flipAt("note-60-round-2")(flipAt(key, offset)(bytes)))
   expect((await salvageAfter(samples.closed, damage)).differing).toEqual([60])
 })
