@@ -114,7 +114,7 @@ const buildClients = (): Promise<number> => {
   return child.exited
 }
 
-/** The package, the README and the guides are in the lane `online`, which runs Bun as users do. */
+/** The package, the README and the guides are in the lane `online`, which runs Bun as users do, unless a test sets these itself. */
 const runtimes = { online: {}, offline: clusterRuntime, patient: quickRuntime }
 
 const runAllSystem = (env: Env, hasClients: boolean): Promise<ReadonlyArray<Report>> => {

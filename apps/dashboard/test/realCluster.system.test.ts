@@ -15,6 +15,7 @@ import {
   type TestCluster
 } from "../../../packages/node/src/testing/index.ts"
 import { connect } from "../../../packages/reefkv/src/index.ts"
+import { huntTest } from "../../../scripts/sample.ts"
 import { fillCollections } from "../../playground/src/collections.ts"
 import { chromiumPath, laptop, launch } from "./browser.ts"
 
@@ -233,7 +234,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
     testMs
   )
 
-  test(
+  huntTest(
     "the error of Collections goes when the stopped stores are back",
     async () => {
       await link("Stores").click()

@@ -4,6 +4,7 @@ import { testExit, testSecondStart } from "./support/play.ts"
 
 describe("--exit", () => {
   testExit("memory")
+  testExit("memory", "--processes")
   testExit("sqlite", "--processes")
 })
 

@@ -8,6 +8,7 @@ import { createServer } from "node:net"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, directoryBytes, fetchJson } from "@reefkv/node/testing"
+import { ciOrHunt, huntTest, sampleOf } from "../../../scripts/sample.ts"
 import {
   childPids,
   isAlive,
@@ -35,9 +36,8 @@ test(
 
 describe("--exit", () => {
   testExit("sqlite")
-  testExit("memory", "--processes")
 
-  test(
+  huntTest(
     "--load none: starts and stops",
     async () => {
       await using workplace = preparedWorkplace()
@@ -68,10 +68,11 @@ const rolesIn = async (schedulerAddress: string): Promise<ReadonlyArray<Readonly
   return regions.map(({ peers }) => peers.map(({ role_name }) => role_name))
 }
 
-for (const [stores, roles] of [
+const rolesByStores = [
   [3, ["Voter", "Voter", "Voter"]],
   [2, ["Voter", "Learner"]]
-] as const) {
+] as const
+for (const [stores, roles] of sampleOf(rolesByStores, ([stores]) => stores === 2)) {
   test(
     `"The cluster is up" with ${stores} stores: the region has its replicas (${roles.join(", ")})`,
     async () => {
@@ -121,8 +122,10 @@ describe("errors", () => {
         [["--load", badLine], 1, `${badLine}: line 2: expected key, a tab and a value`],
         [["--data", badLine], 1, `--data: ${badLine} cannot be used: a file is in the way`]
       ]
+      // Each start from the sources costs seconds, so CI takes one refusal for each exit code.
+      const sample = sampleOf(refusals, ([, code], at) => at === refusals.findIndex((other) => other[1] === code))
       await Promise.all(
-        refusals.map(async ([args, code, said]) => {
+        sample.map(async ([args, code, said]) => {
           const ended = await play(workplace, ...args).awaitEnd()
           expect(ended.stderr).toContain(said)
           expect(ended.code).toBe(code)
@@ -143,22 +146,23 @@ describe("errors", () => {
       const address = taken.address()
       const port = typeof address === "object" && address !== null ? address.port : 0
       const sentence = `cannot listen on 127.0.0.1:${port}: the port is in use; stop the other process or choose another port`
-      const ended = await Promise.all(
-        [[], ["--processes"]].map((how) => play(workplace, "--port", String(port), ...how).awaitEnd())
+      const ways = sampleOf(
+        [
+          { how: [], stderr: `error: ${sentence}` },
+          { how: ["--processes"], stderr: `error: scheduler ended before it was ready: error: ${sentence}` }
+        ],
+        ({ how }) => how.length === 0
       )
+      const ended = await Promise.all(ways.map(({ how }) => play(workplace, "--port", String(port), ...how).awaitEnd()))
       taken.close()
-      expect(ended[0]).toMatchObject({ code: 1, stderr: `error: ${sentence}` })
-      expect(ended[1]).toMatchObject({
-        code: 1,
-        stderr: `error: scheduler ended before it was ready: error: ${sentence}`
-      })
+      expect(ended).toMatchObject(ways.map(({ stderr }) => ({ code: 1, stderr })))
       expect(directoryBytes(workplace.temporary)).toEqual({})
     },
     testTimeoutMs
   )
 })
 
-test.each([[[]], [["--processes"]]])(
+test.each(ciOrHunt([[[]]], [[[]], [["--processes"]]]))(
   "a store whose engine fails shows its error, also with --quiet %j",
   async (args) => {
     await using workplace = preparedWorkplace()

@@ -7,10 +7,13 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { commandOf, startCluster } from "@reefkv/node/testing"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { allMoney, moneyIn, startMixedLoad } from "./support/MixedLoad.ts"
 
 /** Calls before each process is stopped, so that clients are connected to all. */
 const callsBetween = 200
+/** Between the rounds of a client while a process or a command starts. A process always stops under the full load. */
+const pauseMs = ciOrHunt(400, 0)
 const root = join(import.meta.dir, "../../..")
 const guide = readFileSync(join(root, "docs/guide/upgrade.md"), "utf8")
 const chapter = guide.slice(guide.indexOf("## Rolling upgrade"), guide.indexOf("## Grow from one scheduler"))
@@ -49,13 +52,13 @@ test("all processes are replaced as the guide says, and no call fails", async ()
 
   await using kv = await connect(cluster.scheduler.address, { apiVersion: "V2" })
   const load = await startMixedLoad(kv)
-  await awaitRestartOf(cluster.scheduler)
+  await load.slowDown(pauseMs, () => awaitRestartOf(cluster.scheduler))
   for (const member of [cluster.scheduler, ...cluster.stores]) {
-    await run(check)
+    await load.slowDown(pauseMs, () => run(check))
     await load.awaitMore(callsBetween)
     await member.stop()
-    await member.restart()
-    expect(await awaitRestartOf(member)).toMatch(/RELEASE\n.* \d+\.\d+\.\d+\n/)
+    await load.slowDown(pauseMs, () => member.restart())
+    expect(await load.slowDown(pauseMs, () => awaitRestartOf(member))).toMatch(/RELEASE\n.* \d+\.\d+\.\d+\n/)
   }
   await load.awaitMore(callsBetween)
   const { calls, failures } = await load.stop()

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test"
 import type { ApiVersion } from "@reefkv/wire"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect, Exit, Scope } from "effect"
-import { huntTest } from "../../../scripts/sample.ts"
+import { huntTest, isHunt } from "../../../scripts/sample.ts"
 import { toBytes, toText } from "../src/contract/Bytes.ts"
 import type { KvError } from "../src/contract/KvError.ts"
 import { connect } from "../src/facade/connect.ts"
@@ -22,10 +22,12 @@ const start = async (
   return { cluster, stop: () => Effect.runPromise(Scope.close(scope, Exit.void)) }
 }
 
-kvSuite("connect, to a real store", async () => {
-  const { cluster, stop } = await start(1)
-  return { kv: await connect(cluster.address), cleanUp: stop }
-})
+if (isHunt) {
+  kvSuite("connect, to a real store", async () => {
+    const { cluster, stop } = await start(1)
+    return { kv: await connect(cluster.address), cleanUp: stop }
+  })
+}
 
 kvSuite("connect, to a real store of API V2", async () => {
   const { cluster, stop } = await start(1, { apiVersion: "V2" })
@@ -42,10 +44,12 @@ serializableSuite("connect, to a real store", async () => {
   return { kv: await connect(cluster.address, { apiVersion: "V2" }), cleanUp: stop }
 })
 
-txnSuite("connect, to three real stores of API V2", async () => {
-  const { cluster, stop } = await start(3, { apiVersion: "V2" })
-  return { kv: await connect(cluster.address, { apiVersion: "V2" }), cleanUp: stop }
-})
+if (isHunt) {
+  txnSuite("connect, to three real stores of API V2", async () => {
+    const { cluster, stop } = await start(3, { apiVersion: "V2" })
+    return { kv: await connect(cluster.address, { apiVersion: "V2" }), cleanUp: stop }
+  })
+}
 
 test("garbage collection ends the old transactions of all keyspaces, because they share the safe point", async () => {
   const { cluster, stop } = await start(1, { apiVersion: "V2" })

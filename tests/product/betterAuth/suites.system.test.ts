@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import manifest from "../../../packages/reefkv/package.json" with { type: "json" }
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { run, writeTarball } from "../installable.ts"
 import suites from "./suites/package.json" with { type: "json" }
 
@@ -16,7 +17,7 @@ test("the suites have the version of better-auth that the adapter is compiled wi
 })
 
 test(
-  "the adapter passes all of better-auth's suites",
+  "the adapter passes better-auth's suites",
   () => {
     const user = join(root, "user")
     cpSync(join(import.meta.dir, "suites"), user, { recursive: true })
@@ -25,12 +26,13 @@ test(
     const vitest = ["node", "node_modules/vitest/vitest.mjs", "run", "--silent", "--reporter=dot", "--reporter=json"]
     const { exitCode, stderr } = Bun.spawnSync([...vitest, "--outputFile=report.json"], {
       cwd: user,
-      env: { ...process.env, BETTER_AUTH_TELEMETRY: "0", NO_COLOR: "1" }
+      env: { ...process.env, BETTER_AUTH_TELEMETRY: "0", NO_COLOR: "1", WITH_VARIANTS: ciOrHunt("", "1") }
     })
     // A log keeps only the start of a message, so the failures come first, without vitest's lines of dots and dashes.
     if (exitCode !== 0) throw new Error(`vitest failed: ${stderr.toString().replaceAll("⎯", "")}`)
     const { numPassedTests, numTotalTests } = JSON.parse(readFileSync(join(user, "report.json"), "utf8"))
-    expect({ numPassedTests, numTotalTests }).toEqual({ numPassedTests: 468, numTotalTests: 468 })
+    const count = ciOrHunt(134, 468)
+    expect({ numPassedTests, numTotalTests }).toEqual({ numPassedTests: count, numTotalTests: count })
   },
   timeoutMs
 )

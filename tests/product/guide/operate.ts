@@ -24,7 +24,7 @@ const readerOf = (name: string): Reader => {
 const asAdmin =
   "export REEFKV_CA=/etc/reefkv/ca.pem REEFKV_CERT=/etc/reefkv/admin.pem REEFKV_KEY=/etc/reefkv/admin-key.pem"
 
-const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 0.5; done"
+const awaitWell = "until reefkv ctl --pd 10.0.0.1:2379,10.0.0.2:2379 status; do sleep 1; done"
 
 /** The guide has the ids 4 and 5 for the stores on the dead machines. */
 const withIds = async (guide: Reader, ...dead: ReadonlyArray<number>) => {
@@ -48,7 +48,11 @@ const startMachines = async (guide: Reader) => {
 
 beforeAll(async () => {
   const guide = new Reader("operate.md")
-  await guide.runCommands(guide.blocks("Start three machines")[0]?.text ?? "", repository)
+  const build = guide.blocks("Start three machines")[0]?.text ?? ""
+  const built = process.env["GUIDE_EXECUTABLE"]
+  // scripts/testExecutable.ts has made that file with the same script.
+  const command = built ? build.replace(/^bun run executable linux-x64 /, `cp "${built}" `) : build
+  await guide.runCommands(command, repository)
 }, installMs)
 
 /** The next test has new machines. */
@@ -111,7 +115,7 @@ test(
     guide.turnTo("recovery.md")
     const keepAlone = guide.blocks("Recover from the loss of most schedulers")[0]?.text ?? ""
     await guide.runCommands(`until ${keepAlone.trim()}; do sleep 0.5; done`)
-    await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 0.5; done")
+    await guide.runCommands("until reefkv ctl stores | grep -c Disconnected | grep -q 2; do sleep 2; done")
     await guide.read("Go on without a quorum", ids)
     expect(await guide.runCommands("reefkv ctl get greeting")).toBe("hello\n")
   },

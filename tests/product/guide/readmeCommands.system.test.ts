@@ -8,6 +8,7 @@ import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { awaitCondition, makeWorkplace, type RealProcess, spawnProcess } from "@reefkv/node/testing"
 import { packageManager } from "../../../package.json"
+import { clusterRuntime } from "../../../scripts/runTests.ts"
 import { gitInstalls, readmeCommands, readmeToml, runExample, wordsOf } from "../readmeCommands.ts"
 
 type Start = (flags?: string, env?: Record<string, string>, files?: Record<string, string>) => RealProcess
@@ -28,7 +29,9 @@ const testCommands = (commands: ReadonlyArray<string>, use: (...starts: Array<St
     (name): Start =>
       (flags = "", env = {}, files = {}) => {
         const [main, ...args] = wordsOf(`${name} ${flags}`.trim()).map((word) => files[word] ?? word)
-        const child = spawnProcess({ name, main, args, env, cwd: root })
+        // The other commands end after seconds, before the compiler's work would pay off.
+        const runtime = name === "bun start" ? {} : clusterRuntime
+        const child = spawnProcess({ name, main, args, env: { ...runtime, ...env }, cwd: root })
         started.push(child)
         return child
       }

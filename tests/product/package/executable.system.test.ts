@@ -7,6 +7,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { type RealProcess, spawnProcess } from "@reefkv/node/testing"
+import { clusterRuntime } from "../../../scripts/runTests.ts"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-executable-"))
@@ -36,6 +38,9 @@ const ctl = async (pd: string, ...args: ReadonlyArray<string>): Promise<string> 
 const isLinux = process.platform === "linux"
 const randomByte = () => 1 + Math.floor(Math.random() * 250)
 
+/** The tests of `deploy/` check flags and addresses, so CI runs their servers with the settings that save CPU time. */
+const serverRuntime = ciOrHunt(clusterRuntime, {})
+
 /** Starts `commands`, with addresses and folders replaced for this machine, and waits until all of them listen. */
 const startAll = async (
   commands: ReadonlyArray<string>,
@@ -44,7 +49,7 @@ const startAll = async (
 ) => {
   const processes = commands.map((command, i) => {
     const args = replace(command, i).trim().split(/\s+/)
-    return start(args[0] ?? "", args, env)
+    return start(args[0] ?? "", args, { ...serverRuntime, ...env })
   })
   await Promise.all(processes.map((one) => one.waitForLine(/ listening on | is ready/)))
   return {
@@ -54,7 +59,8 @@ const startAll = async (
   }
 }
 
-for (const engine of ["sqlite", "rocksdb"]) {
+// The test of the container kills a cluster on SQLite.
+for (const engine of ciOrHunt(["rocksdb"], ["sqlite", "rocksdb"])) {
   test(`a cluster on ${engine} in one file: it writes, and reads after a kill`, async () => {
     const data = join(root, engine)
     const run = async (use: (pd: string) => Promise<void>) => {

@@ -30,7 +30,7 @@ import { Effect } from "effect"
 import { makeRealCluster } from "../../../packages/client/test/RealCluster.ts"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { deadLinks } from "../../../scripts/deadLinks.ts"
-import { sampleOf } from "../../../scripts/sample.ts"
+import { huntTest, isHunt, sampleOf } from "../../../scripts/sample.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
 import { runExample } from "../readmeCommands.ts"
@@ -168,7 +168,15 @@ const works = async (runtime: Runtime, program = "program.mjs"): Promise<void> =
   if (program === "program.mjs") await answersSql(runtime)
 }
 
-test(`Bun ${Bun.version}`, () => works([process.execPath]), installTimeoutMs)
+/** The other tests run nodes, locks and backups on Bun, and the next ones run them from the package. */
+const worksOnBun = async (): Promise<void> => {
+  const bun: Runtime = [process.execPath]
+  if (isHunt) return works(bun)
+  await reopens(bun, "program.mjs")
+  await connects(bun, "program.mjs")
+}
+
+test(`Bun ${Bun.version}`, worksOnBun, installTimeoutMs)
 for (const { path, version } of nodes) {
   if (isOld(version)) {
     test(`Node ${version} is too old, and the error says so`, async () => {
@@ -262,7 +270,7 @@ test("a transaction refuses the writes through db that the guide lists for each 
     expect(await outputOf([path], "awaitedWrites.mjs")).toBe("awaited all lock returned chained\n")
 })
 
-test("the command line starts a cluster", async () => {
+huntTest("the command line starts a cluster", async () => {
   const cluster = start([process.execPath], "node_modules/.bin/reefkv", "start", "--port", "0", "--api-version", "v2")
   const address = /connect\("(.*?)"/.exec(await firstOutputOf(cluster))?.[1] ?? "no address"
   expect(await (await fetch(`http://${address}/dashboard/`)).text()).toContain("<html")

@@ -13,6 +13,8 @@ const failuresMax = 100
 export interface MixedLoad {
   /** Waits until so many more calls have succeeded. */
   awaitMore(calls: number): Promise<void>
+  /** Each caller pauses between its rounds of calls until `wait` has ended, which saves CPU time. */
+  slowDown<Result>(pauseMs: number, wait: () => Promise<Result>): Promise<Result>
   /** Ends the load. `calls`: the number of those that succeeded, by kind. */
   stop(): Promise<{ readonly calls: Readonly<Record<string, number>>; readonly failures: ReadonlyArray<string> }>
 }
@@ -34,6 +36,7 @@ export const startMixedLoad = async (kv: Kv): Promise<MixedLoad> => {
   const calls = { put: 0, get: 0, scan: 0, transfer: 0, snapshot: 0 }
   const failures: Array<string> = []
   let isStopping = false
+  let roundPauseMs = 0
   let ended = 0
   let onEnded = (): void => {}
 
@@ -55,6 +58,7 @@ export const startMixedLoad = async (kv: Kv): Promise<MixedLoad> => {
     })
   const caller = async (own: number): Promise<void> => {
     for (let i = 0; !isStopping && failures.length < failuresMax; i++) {
+      if (roundPauseMs > 0) await Bun.sleep(roundPauseMs)
       const key = `item/${own}/${i % 100}`
       await count("put", () => kv.put(key, `${i}`))
       await count("get", async () => {
@@ -81,6 +85,12 @@ export const startMixedLoad = async (kv: Kv): Promise<MixedLoad> => {
       onEnded()
       await promise
       onEnded = () => {}
+    },
+    slowDown: (pauseMs, wait) => {
+      roundPauseMs = pauseMs
+      return wait().finally(() => {
+        roundPauseMs = 0
+      })
     },
     stop: async () => {
       isStopping = true

@@ -17,10 +17,9 @@ const { execute } = await suites.testAdapter({
     suites.normalTestSuite(),
     suites.transactionsTestSuite(),
     suites.authFlowTestSuite(),
-    suites.joinsTestSuite(),
     suites.caseInsensitiveTestSuite(),
-    suites.uuidTestSuite(),
-    suites.numberIdTestSuite()
+    // Each of these repeats the normal suite with one other option.
+    ...(process.env.WITH_VARIANTS ? [suites.joinsTestSuite(), suites.uuidTestSuite(), suites.numberIdTestSuite()] : [])
   ],
   onFinish: () => db.close()
 })
