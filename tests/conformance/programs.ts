@@ -98,6 +98,8 @@ export interface Program {
   readonly apiVersion: ApiVersion
   /** It runs on a cluster with TLS, and gets the folder with its certificates. */
   readonly usesTls?: true
+  /** Added to its command by `--short`. */
+  readonly shortFlags?: ReadonlyArray<string>
   readonly run: (output: string, schedulerAddress: string, certificates: string) => ReadonlyArray<string>
 }
 
@@ -130,6 +132,8 @@ export const programs: ReadonlyArray<Program> = [
     name: "client-go rawkv, v2.0.7",
     build: "client-go-v2.0.7",
     apiVersion: "default",
+    // These keys still fill several regions.
+    shortFlags: ["-keys", "2000"],
     run: (output, address) => [output, "-pd", address]
   },
   {

@@ -99,9 +99,10 @@ const buildAll = async (installed: ReadonlyArray<Language>): Promise<ReadonlySet
   return failed
 }
 
-const runProgram = async ({ build, run }: Program, address: string, certificates: string) => {
+const runProgram = async ({ build, run, shortFlags = [] }: Program, address: string, certificates: string) => {
   const started = performance.now()
-  const child = Bun.spawn([...run(join(builtFolder, build), address, certificates)], { stdout: "pipe", stderr: "pipe" })
+  const command = [...run(join(builtFolder, build), address, certificates), ...(isShort ? shortFlags : [])]
+  const child = Bun.spawn(command, { stdout: "pipe", stderr: "pipe" })
   const deadline = setTimeout(() => child.kill(), programTimeoutMs)
   const [output, errors] = await Promise.all([new Response(child.stdout).text(), new Response(child.stderr).text()])
   const exitCode = await child.exited

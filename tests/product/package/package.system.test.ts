@@ -30,6 +30,7 @@ import { Effect } from "effect"
 import { makeRealCluster } from "../../../packages/client/test/RealCluster.ts"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { deadLinks } from "../../../scripts/deadLinks.ts"
+import { quickRuntime } from "../../../scripts/runTests.ts"
 import { huntTest, isHunt, sampleOf } from "../../../scripts/sample.ts"
 import { backUpWithRoles } from "../backup/withRole.ts"
 import { run, writeTarball } from "../installable.ts"
@@ -316,9 +317,12 @@ test(
       const { stderr, stdout } = Bun.spawnSync([...command, "./engine.test.mjs"], { cwd: user })
       return Bun.stripANSI(`${stdout}${stderr}`)
     }
-    expect(outputIn("bun:test", process.execPath, "test", `--timeout=${answerTimeoutMs}`)).toMatch(
-      / \d\d pass\s+0 fail/
-    )
+    // In CI, examples/test/logEngine.system.test.ts runs the contract in Bun.
+    if (isHunt || supportedNodes.length === 0) {
+      expect(outputIn("bun:test", process.execPath, "test", `--timeout=${answerTimeoutMs}`)).toMatch(
+        / \d\d pass\s+0 fail/
+      )
+    }
     for (const { path } of supportedNodes.slice(-1))
       expect(outputIn("node:test", path, "--test", "--test-reporter=tap")).toMatch(/# pass \d\d\s+# fail 0/)
   },
@@ -409,7 +413,7 @@ withNodes("a preload runs only in the application's thread, and every thread of 
 
 withNodes("a preload runs once although the program has replaced process.env", (path) => {
   writeFileSync(join(user, "replacedEnv.mjs"), 'process.env = { ...process.env }\nawait import("./threads.mjs")')
-  for (const flag of ["--no-deprecation", "--title=user"]) {
+  for (const flag of sampleOf(["--no-deprecation", "--title=user"], (_, at) => at === 1)) {
     const runs = join(mkdtempSync(join(root, "preload-")), "runs")
     writeFileSync(join(user, "count.cjs"), `require("node:fs").appendFileSync(${JSON.stringify(runs)}, "x")`)
     const env = { ...process.env, NODE_OPTIONS: `${flag} --require ./count.cjs` }
@@ -509,7 +513,10 @@ test.each(sampleOf(schemaTests, (_, at) => at === 0))(
     const files = names.map((name) => join(import.meta.dir, `${name}.test.ts`))
     const flags = [`--preload=${join(import.meta.dir, "../onBuiltPackage.ts")}`, `--timeout=${installTimeoutMs}`]
     const workspace = join(import.meta.dir, "../../..")
-    run([process.execPath, "test", ...flags, "-t", pattern, ...files], workspace, { TEST_PACKAGE: built })
+    run([process.execPath, "test", ...flags, "-t", pattern, ...files], workspace, {
+      ...quickRuntime,
+      TEST_PACKAGE: built
+    })
   },
   installTimeoutMs
 )
