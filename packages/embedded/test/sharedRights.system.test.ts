@@ -173,7 +173,7 @@ const imitateWindows = async (self, folder) => {
   Object.defineProperty(process, "platform", { value: "win32" })
 }
 
-huntTest("on Windows a third process joins, and a stopped guest of the last owner keeps no process out", async () => {
+test("on Windows a third process joins, and a stopped guest of the last owner keeps no process out", async () => {
   const [directory, pipes] = [newPath(), newPath()]
   mkdirSync(pipes)
   await using first = startProcess()

@@ -1,4 +1,4 @@
-/** CI runs every kind of workload of the simulator. A new one needs seeds in fixedSeeds.ts, or its own test. */
+/** CI runs every workload of the simulator. A new one needs seeds in fixedSeeds.ts, or a test of its own. */
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -14,13 +14,12 @@ import { fixedSeeds } from "./fixedSeeds.ts"
 type Claim = readonly [workload: string, file: string, code: string]
 
 const ofTransactions = (workload: string, code: string): Claim => [workload, "transactions.system.test.ts", code]
-const ofScenarios = (workload: string): Claim => [workload, "scenarios.system.test.ts", "sampleOf(scenarios,"]
+const ofScenarios = (workload: string): Claim => [workload, "scenarios.system.test.ts", "of inPart(scenarios))"]
 
 const claims: ReadonlyArray<Claim> = [
   ...Object.entries(fixedSeeds)
     .filter(([, seeds]) => seeds.length > 0)
     .map(([name]): Claim => [name, "seeds.system.test.ts", "of Object.entries(fixedSeeds))"]),
-  // CI runs some scenarios of each folder.
   ...scenarios.map(({ name }) => ofScenarios(name)),
   // The generic runs are one workload with several lists of faults. CI runs each fault.
   ...genericWorkloads.map(({ name }): Claim => [name, "generic.system.test.ts", "of sampleOf(genericWorkloads,"]),

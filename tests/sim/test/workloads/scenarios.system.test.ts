@@ -1,12 +1,7 @@
-/**
- * Runs a sample of the scenarios once. `bun run hunt` runs all, with two new seeds.
- * By hand: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`.
- */
+/** Runs every scenario once, and in `bun run hunt` with two new seeds. By hand: `bun run sim --workload scenario/NAME --seeds 1..50`, or `weak/NAME`. */
 
 import { expect, test } from "bun:test"
-import { dirname } from "node:path"
 import { inPart } from "../../../../scripts/hunt/part.ts"
-import { sampleOf } from "../../../../scripts/sample.ts"
 import { newSeed } from "../../../../scripts/testSeed.ts"
 import { runSeed } from "../../src/runSeed.ts"
 import { scenarios } from "../../src/workloads/scenarios/index.ts"
@@ -15,12 +10,7 @@ import { quickScenarios } from "./quickScenarios.ts"
 // Not the new seed itself, with which determinism.hunt.test.ts runs every scenario.
 const seeds = newSeed === undefined ? [1] : [newSeed + 1, newSeed + 2]
 
-/** CI runs all of these, because they stand in for tests that only the hunt runs. */
-const alwaysInCi = /\/(growth|lease|lost-quorum|lost-write)\/|joint|conf_?change|write-skew|three-weeks-of-churn/
-const byFolder = Map.groupBy(scenarios, ({ name }) => dirname(name))
-const everyThird = new Set([...byFolder.values()].flatMap((some) => some.filter((_, at) => at % 3 === 0)))
-
-for (const scenario of inPart(sampleOf(scenarios, (one) => everyThird.has(one) || alwaysInCi.test(one.name)))) {
+for (const scenario of inPart(scenarios)) {
   // quickScenarios.test.ts runs these with the same seed.
   if (newSeed === undefined && quickScenarios.includes(scenario.name)) continue
   test(scenario.name, () => {
