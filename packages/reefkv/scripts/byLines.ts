@@ -11,22 +11,37 @@ const inWorkspace = (path: string): string =>
 const isWrittenHere = (path: string): boolean =>
   inWorkspace(path).startsWith("packages/") && !inWorkspace(path).includes("/generated/")
 
-export const byLines = (text: string): string => {
+/** Closing brackets, and properties with a number or a plain text, cannot throw. So no stack trace points at them. */
+const cannotThrow = /^([\w$]+:([\d!.e]+\b|"[^"\\]*")|[\s)\]},;])*$/
+
+/** Keeps the first segment of each run of code from one source line, unless that code cannot throw. */
+const startsOfLines = (segments: ReadonlyArray<SourceMapSegment>, code: string): Array<SourceMapSegment> => {
+  const starts = segments.filter(([, source, line], at) => {
+    const before = segments[at - 1]
+    return before === undefined || before[1] !== source || before[2] !== line
+  })
+  return starts.filter(([column], at) => !cannotThrow.test(code.slice(column, starts[at + 1]?.[0])))
+}
+
+/** `text` is the map of `code`. */
+export const byLines = (text: string, code: string): string => {
   const map: { readonly mappings: string; readonly sources: ReadonlyArray<string> } = JSON.parse(text)
-  const paths = map.sources.map(inWorkspace)
-  const sources = paths.filter(isWrittenHere)
-  const indexes = paths.map((path) => sources.indexOf(path))
+  const paths = map.sources.map((path) => (isWrittenHere(path) ? inWorkspace(path) : undefined))
+  const codeLines = code.split("\n")
+  // The code of many sources has moved to other modules, so the map lists only those that it uses.
+  const indexes = new Map<string, number>()
   // Node takes the last segment before a position, also from an earlier line. So a segment without a source ends what is mapped.
   let isMapped = false
-  const lines = decode(map.mappings).map((segments) =>
-    segments.flatMap(([column, source, line], at): Array<SourceMapSegment> => {
-      const index = source === undefined ? -1 : (indexes[source] ?? -1)
+  const lines = decode(map.mappings).map((segments, at) =>
+    startsOfLines(segments, codeLines[at] ?? "").flatMap(([column, source, line]): Array<SourceMapSegment> => {
+      const path = source === undefined ? undefined : paths[source]
       const wasMapped = isMapped
-      isMapped = index >= 0
-      if (index < 0 || line === undefined) return wasMapped ? [[column]] : []
-      const before = segments[at - 1]
-      return before !== undefined && before[1] === source && before[2] === line ? [] : [[column, index, line, 0]]
+      isMapped = path !== undefined
+      if (path === undefined || line === undefined) return wasMapped ? [[column]] : []
+      const index = indexes.get(path) ?? indexes.size
+      indexes.set(path, index)
+      return [[column, index, line, 0]]
     })
   )
-  return JSON.stringify({ ...map, sources, names: [], mappings: encode(lines) })
+  return JSON.stringify({ ...map, sources: [...indexes.keys()], names: [], mappings: encode(lines) })
 }
