@@ -9,16 +9,19 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
   reason: Schema.optionalKey(Schema.Literal("unavailable")),
   /**
    * Why an object in the archive cannot be read. With `unusable`, the object may be intact: it has an unsupported
-   * version, belongs to another backup, or was never written.
+   * version, belongs to another backup, or was never written. The code `behind-archive` concerns no object:
+   * it refuses the start of a database (service/checkStart.ts).
    */
-  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable"])),
+  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable", "behind-archive"])),
   /** The code of a failed operation on a local file, such as `ENOENT`. */
   errno: Schema.optional(Schema.String)
 }) {}
 
 /** True if the error concerns a single object in the archive, so that other objects may still be readable. */
 export const isDamage = (error: ArchiveError | BackupError): boolean =>
-  error._tag === "BackupError" ? error.code !== undefined : error.reason === "damaged"
+  error._tag === "BackupError"
+    ? error.code === "damaged" || error.code === "wrong-key" || error.code === "unusable"
+    : error.reason === "damaged"
 
 /** The code for a BackupError that wraps this error. */
 export const codeOf = (error: ArchiveError | BackupError): BackupError["code"] => {

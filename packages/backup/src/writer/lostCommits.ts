@@ -168,7 +168,7 @@ const checkHistory = Effect.fnUntraced(function* (
 
 /** Returns a description of something that the archive has and the store lacks, or undefined if nothing is missing. */
 const findLost = Effect.fnUntraced(function* (
-  parts: WriterParts,
+  parts: Pick<WriterParts, "archive" | "endpoint">,
   timeline: Timeline,
   txn: KindData,
   untilTs: bigint
@@ -186,22 +186,19 @@ const findLost = Effect.fnUntraced(function* (
 })
 
 /**
- * Fails with Fenced if the store lacks commits that the archive has. `untilTs` is the timestamp up to which the log is
- * complete.
+ * Describes a commit that the archive has and the store lacks, or returns undefined. `untilTs` is the timestamp up to
+ * which the log is complete.
  */
-export const checkSentCommits = Effect.fnUntraced(function* (
-  parts: WriterParts,
+export const findLostCommit = Effect.fnUntraced(function* (
+  parts: Pick<WriterParts, "archive" | "endpoint">,
   marks: Marks,
   timeline: Timeline,
   untilTs: bigint
-): Effect.fn.Return<void, WriterError> {
-  const { archive, endpoint } = parts
-  const { data, noun, records } = endpoint
+): Effect.fn.Return<string | undefined, WriterError> {
+  const { data } = parts.endpoint
   const txn = data.kinds.find(({ kind }) => kind === "txn")
-  if (txn === undefined || data.isTikv === true) return
-  const { log } = timeline.last
-  const recorded = marks.lostCommits(log)
-  const lost = yield* Effect.catchIf(
+  if (txn === undefined || data.isTikv === true) return undefined
+  return yield* Effect.catchIf(
     findLost(parts, timeline, txn, untilTs),
     // These errors leave the check without a result, and do not stop the writer. A store that knows of its damage sends
     // no damaged data, so its log may continue. After GC or a range deletion, the log gets a gap instead.
@@ -211,8 +208,22 @@ export const checkSentCommits = Effect.fnUntraced(function* (
         : error._tag !== "Fenced" && isDamage(error),
     // Without a new result, the recorded result still applies. That matters because the GC hold ends a day after a
     // refusal, and the check can then no longer run.
-    () => Effect.succeed(recorded)
+    () => Effect.succeed(marks.lostCommits(timeline.last.log))
   )
+})
+
+/** Records the result of `findLostCommit`, and fails with Fenced if the store lacks a commit. */
+export const checkSentCommits = Effect.fnUntraced(function* (
+  parts: WriterParts,
+  marks: Marks,
+  timeline: Timeline,
+  untilTs: bigint
+): Effect.fn.Return<void, WriterError> {
+  const { archive, endpoint } = parts
+  const { noun, records } = endpoint
+  const { log } = timeline.last
+  const recorded = marks.lostCommits(log)
+  const lost = yield* findLostCommit(parts, marks, timeline, untilTs)
   if (lost !== recorded) yield* records.set(lostCommitsName(log), lost)
   if (lost === undefined) return
   const message = damageProblem(

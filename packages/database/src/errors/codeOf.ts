@@ -9,6 +9,7 @@ import { KvError, type KvErrorCode } from "./errors.ts"
 const codes: Readonly<Record<string, KvErrorCode>> = {
   "ArchiveError damaged": "damaged",
   "ArchiveError wrong-key": "wrong-key",
+  "BackupError behind-archive": "behind-archive",
   "BackupError damaged": "damaged",
   "BackupError wrong-key": "wrong-key",
   "EngineError corrupt": "damaged",

@@ -155,6 +155,8 @@ export const salvageToStage = Effect.fnUntraced(function* (source: string, targe
     }
     // Let the history start now, so that clients refuse to read the past: lost old versions are not reported as losses.
     to.default.put(Buffer.from(backupRecords + historyStartName(KEYSPACE_ID_DEFAULT)), Buffer.from(String(now)))
+    // The copy replaces a database that has served, so it must start although it has never used that database's archive.
+    to.default.put(Buffer.from(`${backupRecords}served`), Buffer.from("salvaged"))
   })
   return {
     stage,

@@ -65,10 +65,10 @@ const checkLeavesHandovers = Effect.fnUntraced(function* (values: NodeValues, di
       `backup.to: ${directory} has a backup with restoreIfEmpty or durable, so another database may have newer data. Give the node that archive. If the backup has ended, run \`reefkv ctl --data DIRECTORY backup ARCHIVE --forget\``
     )
   }
-  const { checkPlainOpen, embeddedEndpoint } = yield* loadBackups
+  const { checkStart, embeddedEndpoint } = yield* loadBackups
   const check = Effect.gen(function* () {
     const clients = yield* makeToolClient(directory, values.storage.engine)
-    yield* checkPlainOpen(yield* embeddedEndpoint(clients, clients.embedded), archive)
+    yield* checkStart(yield* embeddedEndpoint(clients, clients.embedded), archive)
   })
   yield* Effect.mapError(Effect.scoped(check), ({ message }) => problem(`node.data-dir: ${directory}: ${message}`))
 })

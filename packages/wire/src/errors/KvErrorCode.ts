@@ -5,6 +5,7 @@ export type KvErrorCode =
   | "history-collected"
   | "history-restored"
   | "half-restored"
+  | "behind-archive"
   | "range-deleted"
   | "too-large"
   | "too-many-calls"

@@ -1,0 +1,64 @@
+/**
+ * The check of a start (checkStart.ts) for a database without keys that has never used an archive. Such a database has
+ * nothing to serve, so it waits for the archive's answer, and is refused if none comes.
+ */
+
+import { hasDatabase, hasStage } from "@reefkv/embedded/tools"
+import { Effect, Result } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { BackupError, codeOf } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import { findLog, isManualBackup } from "../replay/chooseSource.ts"
+import { isNew } from "../replay/restoreIfEmpty.ts"
+
+const repeatsMax = 2
+
+/** A log without a base backup has nothing to restore, and the writer decides whether it may be replaced. */
+const hasData = Effect.fnUntraced(function* (archive: Archive) {
+  const log = yield* findLog(archive)
+  return log === undefined ? yield* isManualBackup(archive) : log.damage !== undefined || log.timeline.bases.length > 0
+})
+
+/**
+ * Fails if the database is new, unless the archive has answered that it has no data. `isStillNew` is asked again after
+ * the archive, because another process may have created the database and begun its backup meanwhile. Returns
+ * true if the database is new and the archive has no data.
+ */
+const refuseBesideData = Effect.fnUntraced(function* <E>(
+  archive: Archive,
+  isStillNew: Effect.Effect<boolean, E>,
+  noun: BackupEndpoint["noun"] = "database"
+) {
+  if (!(yield* isStillNew)) return false
+  const found = yield* Effect.result(hasData(archive))
+  if (Result.isSuccess(found) && !found.success) return true
+  if (!(yield* isStillNew)) return false
+  if (Result.isFailure(found)) {
+    const { failure } = found
+    const isAway = failure.reason === "unreachable" || failure.reason === "unavailable"
+    const message = `a new ${noun} opens only if its archive is known to be empty: ${failure.message}`
+    return yield* new BackupError({ message, code: codeOf(failure), ...(isAway && { reason: "unavailable" }) })
+  }
+  // `ctl restore` needs a running cluster.
+  const how = noun === "cluster" ? "with the option restoreIfEmpty" : "first with `reefkv ctl restore`"
+  return yield* new BackupError({
+    code: "behind-archive",
+    message: `this ${noun} is new and empty, but its archive ${archive.name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`
+  })
+})
+
+/** Call it before the store opens, so that a refusal creates no directory. Returns true if it has checked the archive. */
+export const checkNewDirectory = Effect.fnUntraced(function* (directory: string, archive: Archive) {
+  const isAbsent = Effect.map(hasDatabase(directory), (has) => !has && !hasStage(directory))
+  yield* refuseBesideData(archive, isAbsent)
+  return yield* isAbsent
+})
+
+/** Checks a database that is open. One that is half restored opens, so that its restore can continue. */
+export const checkNewDatabase = (endpoint: BackupEndpoint, archive: Archive) => {
+  const isEmpty = Effect.gen(function* () {
+    return (yield* readRestoreMark(endpoint)) === undefined && (yield* isNew(endpoint))
+  })
+  return refuseBesideData(archive, Effect.retry(isEmpty, { times: repeatsMax }), endpoint.noun)
+}
