@@ -51,7 +51,32 @@ test("open refuses a wrong option, a cluster, and a bucket without conditional w
   }
 })
 
-test("open refuses a directory whose owner lacks the option", async () => {
+test.each([{}, { restoreIfEmpty: true }, { durable: true }])(
+  "a program with the backup %j restarts beside a worker without the option, and the archive gets the writes of both",
+  async (kind) => {
+    const folder = mkdtempSync(join(root, "worker-"))
+    const [directory, to] = [join(folder, "db"), join(folder, "archive")]
+    const openApart = (options) => {
+      globalThis[Symbol.for("reefkv/directories/2")]?.clear()
+      return open(directory, { ...options, onEvent })
+    }
+    const first = await openApart({ backup: { to, ...kind } })
+    await using worker = await openApart({})
+    await worker.in(orders).put([0], "worker")
+    await first.close()
+    for (const run of [1, 2]) {
+      expect(await worker.in(orders).count()).toBe(2 * run - 1)
+      await using program = await openApart({ backup: { to, ...kind } })
+      await Promise.all([program.in(orders).put([run], "program"), worker.in(orders).put([-run], "worker")])
+    }
+    await using copy = await open()
+    await copy.restore(to)
+    expect(await copy.in(orders).count()).toBe(5)
+  },
+  60_000
+)
+
+test("open refuses a directory whose owner has a backup without the option", async () => {
   const [directory, to] = [join(root, "mixed"), join(root, "mixed-archive")]
   await using _owner = await openElsewhere(directory, { backup: { to } })
   const error = await errorOf(open(directory, { backup: { to, durable: true }, onEvent }))

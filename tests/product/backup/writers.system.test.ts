@@ -12,7 +12,7 @@ const timeoutMs = 180_000
 const sharer = join(import.meta.dir, "sharer.ts")
 
 test(
-  "the next owner of a directory continues the backup, and one without the option is noticed",
+  "the next owner of a directory continues the backup, and one without the option is noticed and yields",
   async () => {
     await using programs = makePrograms()
     const to = programs.at("archive")
@@ -30,13 +30,13 @@ test(
     const without = await start()
     await first.kill()
     await without.waitForLine(/^backup-stalled .* without the option backup/)
-    const last = await start(to)
     expect(await programs.ctl("--data", "db", "status")).toEqual({
       code: 1,
       text: expect.stringContaining(`process ${without.pid} has opened`)
     })
-    await without.kill()
+    const last = await start(to)
     await last.waitForLine(/^backup-current/)
+    await without.kill()
     await last.stop()
     expect(await rowsIn(to)).toBe(6)
     const { code, text } = await programs.ctl("--data", "db", "status")

@@ -154,4 +154,21 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
     },
     timeoutMs
   )
+
+  test(
+    "an owner without the option backup yields to a guest of the release that has it",
+    async () => {
+      using folder = newFolder()
+      const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
+      await using owner = await today.open(directory, quiet)
+      globalThis[Symbol.for("reefkv/directories/2")].clear()
+      const db = await (await codeOf(version)).open(directory, { backup: { to }, ...quiet })
+      await owner.add(["visits"], 7n)
+      await db.close()
+      await using copy = await today.open()
+      await copy.restore(to)
+      expect([await copy.add(["visits"], 1n), await owner.add(["visits"], 1n)]).toEqual([8n, 8n])
+    },
+    timeoutMs
+  )
 })

@@ -62,8 +62,8 @@ export interface EmbeddedStore {
    */
   readonly advanceClock: (ms: number) => boolean
   /**
-   * True if this process owns the directory, false while another process or thread does. An owner never loses the
-   * ownership.
+   * True if this process owns the directory, false while another process or thread does. An owner loses the ownership
+   * only while it has no `open` with the option `backup`.
    */
   readonly isOwner?: () => boolean
   /** Returns the store's backup slot, or undefined if this process does not own the directory. */
@@ -86,9 +86,13 @@ export interface EmbeddedStore {
 
 type EmbeddedClient = Clients & { readonly embedded: EmbeddedStore }
 
-export const makeEmbeddedClient = (options: EmbeddedOptions): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
+/** With `hasBackup`, the caller runs a backup whenever it owns the directory, so it never yields the directory. */
+export const makeEmbeddedClient = (
+  options: EmbeddedOptions,
+  { hasBackup = false } = {}
+): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
   Effect.flatMap(planOfOption(options.memory, options.directory !== undefined), (plan) =>
-    Effect.provideService(openClient(options, options.historyMs), Memory, plan)
+    Effect.provideService(openClient(options, options.historyMs, hasBackup), Memory, plan)
   )
 
 /**
@@ -106,7 +110,8 @@ export const makeToolClient = (
 
 const openClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions,
-  givenHistoryMs: number | undefined
+  givenHistoryMs: number | undefined,
+  hasBackup = false
 ): Effect.fn.Return<EmbeddedClient, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
   // Validate `historyMs` now, because GC runs in the background, where its errors are ignored.
@@ -136,7 +141,7 @@ const openClient = Effect.fnUntraced(function* (
   }
   const opening =
     directory && engine.durable
-      ? useDirectory({ ...host, directory, engine, givenHistoryMs }, timeoutMs)
+      ? useDirectory({ ...host, directory, engine, givenHistoryMs, hasBackup }, timeoutMs)
       : Effect.map(openHost(host), (own) => ({ ...ownedAlone(own), gate: host.gate }))
   // Send the default logger to stderr, so that the store's warnings do not end up in the program's stdout. Custom
   // Effect loggers are not affected.

@@ -50,7 +50,8 @@ export const open = async (
 
 /** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
 export const openStore = async (
-  options: EmbeddedOptions
+  options: EmbeddedOptions,
+  { hasBackup = false } = {}
 ): Promise<Store & StoreClients & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames)
   if (options.directory !== undefined && typeof options.directory !== "string") {
@@ -59,7 +60,7 @@ export const openStore = async (
   // Make the path absolute now, because engines open more files later, when the program may have changed its working
   // directory.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
-  const { clients, close } = await openClients(makeEmbeddedClient(absolute))
+  const { clients, close } = await openClients(makeEmbeddedClient(absolute, { hasBackup }))
   return { ...makeKv(clients, close), embedded: clients.embedded }
 }
 

@@ -38,7 +38,7 @@ import { cannotOpen } from "../directory/fileErrors.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
 import { codeOfEngine, Damage, embeddedMessage } from "../inProcess/Damage.ts"
 import { makeInProcessPd } from "../inProcess/InProcessPd.ts"
-import { makeInProcessStores } from "../inProcess/InProcessStores.ts"
+import { type InProcessStores, makeInProcessStores } from "../inProcess/InProcessStores.ts"
 import type { StorePart } from "../inProcess/StorePart.ts"
 import { makeIdleness } from "../time/idleness.ts"
 import { machineTime } from "../time/machineTime.ts"
@@ -72,6 +72,8 @@ export interface Sharing {
   holdsVersions(): boolean
   /** Returns the read timestamps that the other processes used under the previous owner. Each is returned only once. */
   takeReads(): ReadonlyArray<pdpb.TimestampUse>
+  /** Called with the read timestamps that hold back GC, whenever the store reports them. */
+  onReads(uses: ReadonlyArray<pdpb.TimestampUse>): void
   /**
    * The length of a recent outage in which the other processes could not send transaction heartbeats, or 0
    * (Outages.ts).
@@ -104,6 +106,7 @@ export interface BackupSlot {
 }
 
 export interface HostedPart extends StorePart {
+  readonly stores: InProcessStores
   readonly backupSlot: BackupSlot
   readonly storeId: StoreId
   /** See `Tso.startLimitMs`. */
@@ -198,6 +201,7 @@ const start = Effect.fnUntraced(function* (
       ({ records }) => records.find((record) => record.name === name)?.text
     )
   const reportResolved: ReturnType<typeof scheduler.collecting> = (storeId, ts, report) => {
+    sharing?.onReads(report.uses)
     const all = { ...report, uses: [...report.uses, ...(sharing?.takeReads() ?? [])] }
     if (sharing?.holdsVersions() !== true) return scheduler.collecting(options.historyMs)(storeId, ts, all)
     const held = scheduler.collecting(() => Number.POSITIVE_INFINITY)(storeId, ts, all)

@@ -35,6 +35,8 @@ export class InProcessLane implements Lane {
   private readonly storage: Pick<Storage, "runBatched">
   /** The queued writes, in the order of `send`. The dispatcher's `openCallsMax` bounds their number. */
   private readonly waiting = new Set<Ticket>()
+  /** The requests that the store has begun, and whose callers still wait for them. */
+  private readonly running = new Set<Ticket>()
   private writingBytes = 0
   private isDraining = false
   heard = 0
@@ -42,6 +44,10 @@ export class InProcessLane implements Lane {
 
   constructor(storage: Pick<Storage, "runBatched">) {
     this.storage = storage
+  }
+
+  get isIdle(): boolean {
+    return this.running.size === 0 && this.waiting.size === 0
   }
 
   send(ticket: Ticket): void {
@@ -52,6 +58,7 @@ export class InProcessLane implements Lane {
 
   withdraw(ticket: Ticket): boolean {
     ticket.waiter = undefined
+    this.running.delete(ticket)
     return !this.waiting.delete(ticket)
   }
 
@@ -62,8 +69,10 @@ export class InProcessLane implements Lane {
   private run(ticket: GuestTicket, bytes: number): void {
     const { request } = ticket
     this.writingBytes += bytes
+    this.running.add(ticket)
     const done: Done<BatchReply> = (reply) => {
       this.heard++
+      this.running.delete(ticket)
       this.writingBytes -= bytes
       ticket.waiter?.onReply(reply)
       if (this.waiting.size > 0) this.drain()

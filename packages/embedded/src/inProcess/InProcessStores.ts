@@ -11,14 +11,23 @@ import { Effect, Result } from "effect"
 import type { Damage } from "./Damage.ts"
 import { InProcessLane, noDeadline } from "./InProcessLane.ts"
 
-export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: Damage): Stores => {
+export interface InProcessStores extends Stores {
+  /** True if no caller waits for the store. Open feeds do not count. */
+  readonly isIdle: () => boolean
+  readonly endFeeds: (error: GrpcError) => void
+}
+
+type EndFeed = (error: GrpcError | undefined) => void
+
+export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: Damage): InProcessStores => {
   const lane = new InProcessLane(storage)
-  const call = inProcessCall(storage)
+  const calls = new Set<unknown>()
+  const feeds = new Set<EndFeed>()
   const connection: StoreConnection = {
     storeId,
     address: "in process",
-    call,
-    feed: inProcessFeed(storage),
+    call: inProcessCall(storage, calls),
+    feed: inProcessFeed(storage, feeds),
     lane: () => lane
   }
   const find = (id: StoreId): StoreConnection | undefined => (id === storeId ? connection : undefined)
@@ -42,26 +51,36 @@ export const makeInProcessStores = (storeId: StoreId, storage: Storage, damage: 
     answersAll: true,
     isEmbedded: true,
     // Waiting requests are counted by the store itself.
-    stats: () => ({ openRequests: 0, lookUps: 0 })
+    stats: () => ({ openRequests: 0, lookUps: 0 }),
+    isIdle: () => lane.isIdle && calls.size === 0,
+    endFeeds: (error) => {
+      for (const end of [...feeds]) end(error)
+    }
   }
 }
 
 const inProcessCall =
-  (storage: Storage): StoreCall =>
+  (storage: Storage, calls: Set<unknown>): StoreCall =>
   (method, request) =>
     Effect.callback((resume) => {
       const command = commandOf(method)
       if (command === undefined) throw new Error(`no storage command serves ${method.name}`)
-      storage.run(command, request, noDeadline, (response) => resume(Effect.succeed(response)))
+      calls.add(resume)
+      storage.run(command, request, noDeadline, (response) => {
+        calls.delete(resume)
+        resume(Effect.succeed(response))
+      })
+      return Effect.sync(() => void calls.delete(resume))
     })
 
 const inProcessFeed =
-  (storage: Storage): OpenFeed =>
+  (storage: Storage, feeds: Set<EndFeed>): OpenFeed =>
   (listener) => {
     let isOpen = true
-    const end = (error: GrpcError | undefined): void => {
+    const end: EndFeed = (error) => {
       if (!isOpen) return
       isOpen = false
+      feeds.delete(end)
       feed.close()
       listener.ended(error)
     }
@@ -72,6 +91,7 @@ const inProcessFeed =
       },
       fail: (message) => end(new GrpcError({ code: GrpcCode.resourceExhausted, message }))
     })
+    feeds.add(end)
     return {
       write: (request) => {
         if (isOpen) feed.request(request)

@@ -6,12 +6,15 @@ import { type EmbeddedOptions, openStore } from "@reefkv/embedded"
 export const openEmbeddedStore = (
   options: EmbeddedOptions,
   onEvent: OnEvent,
-  hasListener: boolean
+  { hasBackup, hasListener }: { readonly hasBackup: boolean; readonly hasListener: boolean }
 ): ReturnType<typeof openStore> =>
-  openStore({
-    ...options,
-    onDamage: (message) => onEvent({ type: "damaged", message }),
-    onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
-    ...(hasListener && { onStoreWarning: (message: string) => onEvent({ type: "store-warning", message }) }),
-    onClockWarning: (message) => onEvent({ type: "clock-set", message })
-  })
+  openStore(
+    {
+      ...options,
+      onDamage: (message) => onEvent({ type: "damaged", message }),
+      onWatchWarning: (message) => onEvent({ type: "watch-waits", message }),
+      ...(hasListener && { onStoreWarning: (message: string) => onEvent({ type: "store-warning", message }) }),
+      onClockWarning: (message) => onEvent({ type: "clock-set", message })
+    },
+    { hasBackup }
+  )

@@ -29,7 +29,10 @@ export const openEmbedded = async (options: OpenOptions, onEvent: OnEvent): Prom
   const plan = await runCall(planOfOption(options.memory, hasFiles))
   const openAlone = async () => {
     const { openEmbeddedStore } = await import("./embeddedStore.ts")
-    return openEmbeddedStore({ ...storeOptions, ...(engine === undefined ? {} : { engine }) }, onEvent, !!listener)
+    return openEmbeddedStore({ ...storeOptions, ...(engine === undefined ? {} : { engine }) }, onEvent, {
+      hasBackup: backup !== undefined,
+      hasListener: !!listener
+    })
   }
   const loadBackup = () => import("../backup/openWithBackup.ts")
   const { store, ...ofBackup } =

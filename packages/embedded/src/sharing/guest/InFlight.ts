@@ -5,7 +5,7 @@
 
 import type { BatchedReply, BatchedRequest } from "@reefkv/client"
 import { RecentUses } from "@reefkv/storage"
-import { TIMESTAMP_MAX } from "@reefkv/wire"
+import { type pdpb, TIMESTAMP_MAX } from "@reefkv/wire"
 import type { Registration, WriteHeader, WriteOutcome } from "../protocol/messages.ts"
 
 /**
@@ -79,6 +79,11 @@ export class InFlight {
       (reply?.case === "commit" && reply.value.regionError === undefined && reply.value.error === undefined)
     if (request.case === "batchRollback" || (isCommitted && (request.case === "prewrite" || request.case === "commit")))
       this.transactions.delete(request.value.startVersion)
+  }
+
+  /** Adds the reads that this process's own store has reported at `atMs`. */
+  addReads(uses: ReadonlyArray<pdpb.TimestampUse>, atMs: number): void {
+    for (const { ageMs, ts } of uses) this.reads.note(ts, atMs - ageMs, this.historyMs())
   }
 
   /** Builds the registration for a new owner. Call it before sending any request to that owner. */

@@ -44,6 +44,8 @@ export class OwnerConnection {
   isEnded = false
   /** True if the owner has closed the store cleanly, as opposed to being killed. */
   hasLeft = false
+  /** True if the owner has left so that a guest with the option `backup` can take the directory. */
+  hasYielded = false
   private readonly link: Link
   /** The open requests, in the order of sending. The clients' `openCallsMax` bounds them. */
   private readonly waiting = new Map<number, Waiter>()
@@ -113,6 +115,7 @@ export class OwnerConnection {
     this.progressCount++
     if (kind === Kind.leaving) {
       this.hasLeft = true
+      this.hasYielded = body.length > 0
       this.isEnded = true
       this.link.destroy()
       // The frame's id is the last request that the owner began, so later requests have not run. Ids wrap around, so

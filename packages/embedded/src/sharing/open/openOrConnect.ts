@@ -53,16 +53,18 @@ const noAnswer = (directory: string, waitedMs: number): KvError =>
 
 /**
  * Opens the directory as its owner or as a guest. `waitMs` bounds the wait for another process, but not the recovery of
- * the store.
+ * the store. While `defers` returns true, this process leaves a free directory to another process.
  */
 export const openOrConnect = Effect.fnUntraced(function* (
   options: DirectoryOptions,
   waitMs: number,
   inFlight: InFlight,
-  wasGuest: boolean
+  wasGuest: boolean,
+  defers: () => boolean = () => false
 ): Effect.fn.Return<Access, KvError, Scope.Scope> {
   const { directory } = options
-  const first = yield* openAsOwner(options, wasGuest)
+  const tryToOwn = Effect.suspend(() => (defers() ? Effect.undefined : openAsOwner(options, wasGuest)))
+  const first = yield* tryToOwn
   if (first !== undefined) return first
 
   const { connectToOwner } = yield* Effect.promise(() => import("../guest/connectToOwner.ts"))
@@ -82,7 +84,7 @@ export const openOrConnect = Effect.fnUntraced(function* (
         return yield* refuse(`cannot share it: ${whyNot}. Use a local file system that has sockets, or a cluster`)
       }
       yield* inTime(Effect.sleep(retryMs * (1 + (yield* Random.next))))
-      const owned = yield* openAsOwner(options, wasGuest)
+      const owned = yield* tryToOwn
       if (owned !== undefined) return owned
     }
   }).pipe(

@@ -72,6 +72,8 @@ export interface GuestConnectionOptions {
   /** The memory budget for replies. Defaults to the budget of the process. */
   readonly replies?: ReplyMemory
   readonly onHistory: (isOpening: boolean) => void
+  /** Called for each request that only a guest with the option `backup` sends. */
+  readonly onBackupWanted: () => void
   readonly onEnded: () => void
 }
 
@@ -126,8 +128,8 @@ export class GuestConnection {
     this.link.resume()
   }
 
-  leave(): void {
-    this.link.send(Kind.leaving, 0, this.lastId, new Uint8Array())
+  leave(isYielding: boolean): void {
+    this.link.send(Kind.leaving, 0, this.lastId, new Uint8Array(isYielding ? 1 : 0))
     this.link.end()
   }
 
@@ -227,6 +229,8 @@ export class GuestConnection {
   private askScheduler({ pd }: HostedPart, frame: Frame): void {
     const [method, args] = decodeJson<SchedulerRequest>(frame.body)
     if (!isPdMethod(method)) throw new Error(`there is no method ${method}`)
+    // A guest without the option asks only for a catch-up. One with the option asks for the status twice a second.
+    if (method === "askBackupWriter" && args[0] !== "catch-up") this.owner.onBackupWanted()
     const reply = (value: unknown) => void this.link.send(Kind.reply, frame.part, frame.id, encodeJson(value))
     const ask = () =>
       this.owner.fork(

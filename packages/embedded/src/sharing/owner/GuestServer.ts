@@ -34,6 +34,12 @@ export interface GuestServer {
   readonly givenHistoryMs: () => number
 }
 
+interface Owner {
+  readonly isYielding: boolean
+  onHistory(isOpening: boolean): void
+  onBackupWanted(): void
+}
+
 const until = (isDone: () => boolean, msMax: number): Effect.Effect<void> =>
   Effect.gen(function* () {
     for (let ms = 0; ms < msMax && !isDone(); ms += checkMs) yield* Effect.sleep(checkMs)
@@ -44,7 +50,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
   directory: string,
   parts: ReadonlyArray<HostedPart>,
   list: GuestList,
-  onHistory: (isOpening: boolean) => void
+  owner: Owner
 ): Effect.fn.Return<GuestServer, never, Scope.Scope> {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   const listening = yield* Scope.fork(yield* Effect.scope)
@@ -58,7 +64,7 @@ export const makeGuestServer = Effect.fnUntraced(function* (
       for (const socket of accepted) socket.destroy()
       for (const guest of guests) guest.stopAccepting()
       yield* until(() => [...guests].every((guest) => guest.isIdle), leaveMsMax)
-      for (const guest of guests) guest.leave()
+      for (const guest of guests) guest.leave(owner.isYielding)
       yield* until(() => guests.size === 0, leaveMsMax)
       for (const guest of guests) guest.destroy()
     })
@@ -83,7 +89,8 @@ export const makeGuestServer = Effect.fnUntraced(function* (
         fork,
         list,
         replies,
-        onHistory,
+        onHistory: (isOpening) => owner.onHistory(isOpening),
+        onBackupWanted: () => owner.onBackupWanted(),
         onEnded: () => guests.delete(guest)
       })
       guests.add(guest)

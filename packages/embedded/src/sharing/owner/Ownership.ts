@@ -4,6 +4,7 @@
  */
 import { rmSync } from "node:fs"
 import type { KvError } from "@reefkv/client"
+import type { pdpb } from "@reefkv/wire"
 import { Effect, Latch, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
 import type { HostedPart, Sharing } from "../../host/Host.ts"
@@ -19,6 +20,14 @@ const checkEveryMs = 100
 export class Ownership implements Sharing {
   /** The server for guests. Undefined until the first guest appears. */
   guests: GuestServer | undefined
+  /** Opens when a guest with the option `backup` needs the directory, because this thread lacks that option. */
+  readonly wanted = Latch.makeUnsafe()
+  /** True if the store closes to yield the directory to such a guest. */
+  isYielding = false
+  /** The number of this thread's requests that the scheduler has not answered. */
+  schedulerCalls = 0
+  /** The store's last report of the read timestamps that hold back GC. */
+  reads: { readonly uses: ReadonlyArray<pdpb.TimestampUse>; readonly atMs: number } = { uses: [], atMs: 0 }
   private readonly options: DirectoryOptions
   private readonly wasGuest: boolean
   private readonly nowMs: () => number
@@ -62,7 +71,7 @@ export class Ownership implements Sharing {
         yield* list.recover(isTakeover)
         this.outages.start()
         if (isTakeover) this.outages.onTakeover()
-        this.guests = yield* makeGuestServer(directory, parts, list, (isOpening) => this.onHistory(isOpening))
+        this.guests = yield* makeGuestServer(directory, parts, list, this)
         hasGuests.openUnsafe()
         return this.guests
       }).pipe(Scope.provide(scope))
@@ -90,6 +99,23 @@ export class Ownership implements Sharing {
   onHistory(isOpening: boolean): void {
     if (isOpening) this.history?.onGiven()
     this.rememberedMs()
+  }
+
+  onBackupWanted(): void {
+    if (!this.options.hasBackup()) this.wanted.openUnsafe()
+  }
+
+  /** Runs a request of this thread to the scheduler, and counts it in `schedulerCalls`. */
+  counted<A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.schedulerCalls++),
+      () => request,
+      () => Effect.sync(() => this.schedulerCalls--)
+    )
+  }
+
+  onReads(uses: ReadonlyArray<pdpb.TimestampUse>): void {
+    this.reads = { uses, atMs: this.nowMs() }
   }
 
   holdsVersions(): boolean {

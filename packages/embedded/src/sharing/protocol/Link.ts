@@ -33,7 +33,10 @@ export const Kind = {
   feedCancel: 7,
   /** Text: the number of milliseconds for which the guest needs old versions. */
   history: 8,
-  /** The owner closes the store. It has not run the requests after this id. */
+  /**
+   * The owner closes the store. It has not run the requests after this id. The body is one byte if the owner yields to a
+   * guest with a backup, and otherwise empty.
+   */
   leaving: 9,
   /** JSON: Registration. The reply has the outcomes of its lost writes. */
   registration: 10,
