@@ -9,10 +9,10 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
   reason: Schema.optionalKey(Schema.Literal("unavailable")),
   /**
    * Why an object in the archive cannot be read. With `unusable`, the object may be intact: it has an unsupported
-   * version, belongs to another backup, or was never written. The code `behind-archive` concerns no object:
-   * it refuses the start of a database (service/checkStart.ts).
+   * version, belongs to another backup, or was never written. The codes `archive-in-use` (ownership/states.ts) and
+   * `behind-archive` (service/checkStart.ts) concern no object: they refuse the start of a database.
    */
-  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable", "behind-archive"])),
+  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable", "archive-in-use", "behind-archive"])),
   /** The code of a failed operation on a local file, such as `ENOENT`. */
   errno: Schema.optional(Schema.String)
 }) {}

@@ -9,6 +9,7 @@ import type { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import { checkNewcomer } from "../ownership/states.ts"
 import { newSource, type ReplayOptions, requireLog, resumedSource } from "./chooseSource.ts"
 import { downloadedOnce } from "./Downloads.ts"
 import { finishedFirst, inStage } from "./inStage.ts"
@@ -79,7 +80,9 @@ export const restoreDirectoryIfEmpty = Effect.fnUntraced(
     if (!hasStage(directory)) {
       const source = yield* Effect.result(
         Effect.flatMap(findLogUnlessEmpty(archive, options), (log) =>
-          log ? newSource(archive, log, undefined) : Effect.undefined
+          log
+            ? Effect.tap(newSource(archive, log, undefined), checkNewcomer(archive, log.timeline, "container"))
+            : Effect.undefined
         )
       )
       // Check the directory again: another process may have found the archive empty, created the database, and begun to

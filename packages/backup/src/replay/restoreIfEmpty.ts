@@ -14,6 +14,7 @@ import { findLog, isManualBackup, newSource, requireLog, resumedSource } from ".
 import type { Restored } from "./Restored.ts"
 import { findJournal } from "./RestoreJournal.ts"
 import { waiting } from "./RestoreProgress.ts"
+import { OutdatedSource } from "./replaceWriter.ts"
 import { restoreSource, type SourceOptions } from "./restoreAt.ts"
 import { DeletedSource, toBackupError } from "./Source.ts"
 
@@ -21,8 +22,8 @@ export type IfEmptyOptions = Pick<SourceOptions, "jobs" | "onLoaded" | "onProgre
 
 const firstBasePollMs = 1_000
 /**
- * How often a restore starts again after retention has deleted its base. Without a limit, a restore that takes longer
- * than bases are kept would never end.
+ * How often a restore starts again after retention has deleted its base, or another database has written. Without a
+ * limit, a restore that takes longer than bases are kept would never end.
  */
 const restartsMax = 5
 
@@ -73,7 +74,10 @@ export const isNew = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
 export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: IfEmptyOptions = {}) =>
   Effect.mapError(
     tellingSilence(
-      Effect.retry(restore, { while: (error) => error instanceof DeletedSource, times: restartsMax }),
+      Effect.retry(restore, {
+        while: (error) => error instanceof DeletedSource || error instanceof OutdatedSource,
+        times: restartsMax
+      }),
       (note) => onProgress?.(waiting(note))
     ),
     toBackupError
@@ -81,7 +85,8 @@ export const asAutomatic = <A, E>(restore: Effect.Effect<A, E>, { onProgress }: 
 
 /**
  * Restores the archive into a new target, or resumes an automatic restore. Returns undefined if the target is not new,
- * without contacting the archive, or if the archive is empty.
+ * without contacting the archive, or if the archive is empty. Fails with the code `archive-in-use` if the archive's
+ * writer may be running. A restored cluster has created the next log object when this returns, so it may serve at once.
  */
 export const restoreIfEmpty = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive, given: IfEmptyOptions = {}) {

@@ -18,6 +18,7 @@ import type { LogHead } from "../log/LogObject.ts"
 import { openLogReader, type ReadError } from "../log/LogReader.ts"
 import { readAnnouncedBase } from "../log/readAnnouncedBase.ts"
 import { basePrefix, type Interval, restorableOf, type Timeline, unsentPrefix } from "../log/Timeline.ts"
+import { readCloseRecord } from "../ownership/closeRecord.ts"
 import { requireLog } from "./chooseSource.ts"
 import { restorableDespite } from "./damage.ts"
 import type { OnProgress } from "./RestoreProgress.ts"
@@ -153,6 +154,7 @@ export const verifyArchive = Effect.fnUntraced(
     const problems = [
       ...new Set([...bases, ...copies, ...harmless, ...objects].map(({ problem }) => problem)),
       ...(damage ? [damage] : []),
+      ...(yield* problemsIn(Effect.as(withArchiveRetries(readCloseRecord(archive, atStart.last)), []))),
       ...(yield* checkUnsent(archive, openFolder))
     ]
     const lostBases = bases.flatMap(({ isNeeded, timestamp }) => (isNeeded ? timestamp : []))

@@ -27,7 +27,7 @@ export interface Joined {
   readonly isRestored: boolean
 }
 
-const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
+export const randomId = Effect.map(Effect.all([Random.next, Random.next]), (halves) =>
   halves.map((half) => `0000000${Math.floor(half * 2 ** 32).toString(16)}`.slice(-8)).join("")
 )
 

@@ -13,6 +13,7 @@ import type { BaseEntry } from "../log/LogObject.ts"
 import { listMerged, mergedName } from "../log/mergedObjects.ts"
 import { fenceName, logName, logPrefix, readLogObject } from "../log/readLog.ts"
 import { basesPrefix } from "../log/Timeline.ts"
+import { listVoidRecords } from "../ownership/closeRecord.ts"
 import type { LogAppender } from "./LogAppender.ts"
 
 const deletesAtOnce = 8
@@ -90,8 +91,8 @@ export const deleteBase = (archive: Archive, prefix: string) =>
   )
 
 /**
- * Deletes the bases and log objects that the catalog no longer needs. This run must have written the last log object.
- * The sweep is safe even if another writer takes over meanwhile, because that writer begins with this catalog, and its
+ * Deletes the bases and log objects that the catalog no longer needs, and void close records. This run must have written
+ * the last log object. The sweep is safe even if another writer takes over meanwhile, because that writer begins with this catalog, and its
  * own bases are newer than `last.to`.
  */
 export const sweep = Effect.fnUntraced(function* (
@@ -121,6 +122,7 @@ export const sweep = Effect.fnUntraced(function* (
   // Finish deleting the bases first. Readers conclude from a base that its log has no freed names (log/hasBase.ts).
   yield* deleteAll(archive, files)
   yield* deleteAll(archive, Stream.concat(objects, merged))
+  yield* deleteAll(archive, listVoidRecords(archive, last))
   yield* Effect.catch(archive.removeUnfinished("", unfinishedMs), ({ message }) =>
     Effect.logWarning(`the backup could not remove unfinished uploads: ${message}`)
   )

@@ -14,6 +14,7 @@ import { countFlag } from "../flags.ts"
 import { backups, openEndpoint } from "../openEndpoint.ts"
 import { print, root } from "../root.ts"
 import { refuseGiven } from "../unusedFlags.ts"
+import { declareDead } from "./declareDead.ts"
 import { continuousBackup, followFlags, isContinuous } from "./followBackup.ts"
 import { verifyBackup } from "./verifyBackup.ts"
 
@@ -29,7 +30,9 @@ export const backup = Command.make(
     // `verify` is parsed as an argument instead of a subcommand, because `ctl backup verify` alone writes a backup into
     // a folder named "verify".
     verified: Argument.String("archive").pipe(
-      Argument.withDescription("After the word verify: a manual or continuous backup to read through and check"),
+      Argument.withDescription(
+        "After the word verify: a backup to read through and check. After declare-dead: the archive of a lost database"
+      ),
       Argument.optional
     ),
     since: textFlag("since").pipe(
@@ -42,12 +45,16 @@ export const backup = Command.make(
       ),
       Flag.withDefault(0)
     ),
+    database: textFlag("database").pipe(
+      Flag.withDescription("With declare-dead: the id of the lost database, from the error archive-in-use"),
+      Flag.optional
+    ),
     jobs,
     ...followFlags,
     ...archiveFlags
   },
   Effect.fnUntraced(
-    function* ({ folder, jobs, keepHours, since, verified, ...flags }) {
+    function* ({ database, folder, jobs, keepHours, since, verified, ...flags }) {
       // A backup in a folder can build on one in a bucket, so `--since` and `verify` may need these flags.
       if (Option.isNone(verified) && Option.isNone(since) && !/^\s*s3:/i.test(folder)) {
         yield* refuseGiven("is for s3://, and cannot be used with a folder", {
@@ -55,8 +62,16 @@ export const backup = Command.make(
           "--s3-region": flags.s3Region
         })
       }
+      const isDeclaration = folder === "declare-dead"
+      if (!isDeclaration) yield* refuseGiven("is only for backup declare-dead", { "--database": database })
+      else if (Option.isNone(verified) || Option.isNone(database)) {
+        return yield* new CtlError({
+          message: "copy the whole command from the error: ctl backup declare-dead ARCHIVE --database ID",
+          exitCode: 2
+        })
+      }
       if (Option.isSome(verified)) {
-        yield* refuseGiven("cannot be used with backup verify", {
+        yield* refuseGiven(`cannot be used with backup ${isDeclaration ? folder : "verify"}`, {
           "--follow": flags.follow,
           "--forget": flags.forget,
           "--interval": flags.interval,
@@ -65,6 +80,7 @@ export const backup = Command.make(
           "--machine": flags.machine,
           "--since": since
         })
+        if (Option.isSome(database)) return yield* declareDead(verified.value, database.value, yield* accessOf(flags))
         if (folder === "verify") return yield* verifyBackup(verified.value, yield* accessOf(flags))
         return yield* new CtlError({
           message: "backup takes one folder. To check a backup, run: ctl backup verify ARCHIVE",
@@ -117,6 +133,10 @@ export const backup = Command.make(
     {
       command: "ctl backup verify s3://bucket/shop",
       description: "Check a backup, and show the times that it can restore"
+    },
+    {
+      command: "ctl backup declare-dead s3://bucket/shop --database 7301-42",
+      description: "Let an automatic restore replace a database that is lost"
     },
     { command: "ctl backup s3://bucket/shop --follow", description: "Keep a continuous backup until Ctrl-C" }
   ])

@@ -9,6 +9,7 @@ import { KvError, type KvErrorCode } from "./errors.ts"
 const codes: Readonly<Record<string, KvErrorCode>> = {
   "ArchiveError damaged": "damaged",
   "ArchiveError wrong-key": "wrong-key",
+  "BackupError archive-in-use": "archive-in-use",
   "BackupError behind-archive": "behind-archive",
   "BackupError damaged": "damaged",
   "BackupError wrong-key": "wrong-key",

@@ -123,6 +123,7 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
     "Other transactions have written or locked the same key, or rows that it reads have kept expiring, until this one had no time or attempt left (`conflict` or `deadline`).",
   "missing-right": "The cluster has authenticated this client, but the client lacks the right for the request.",
   "in-use": "Another store or process holds the directory or the port.",
+  "archive-in-use": "The database that writes to the backup's archive has not closed, so this one may not replace it.",
   damaged: "Data without another replica, or a file of a backup, is corrupt or missing.",
   "wrong-key": "The backup's encryption does not fit the given keys."
 }

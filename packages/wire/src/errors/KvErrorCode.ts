@@ -12,5 +12,6 @@ export type KvErrorCode =
   | "contention"
   | "missing-right"
   | "in-use"
+  | "archive-in-use"
   | "damaged"
   | "wrong-key"

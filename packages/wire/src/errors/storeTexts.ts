@@ -22,6 +22,9 @@ export const droppedText =
 /** The prefix of the error text when a request hits corruption in a region that has no other replica. */
 export const DATA_DAMAGED = "the data is damaged: "
 
+/** The prefix of the error text when a database may not replace the writer of its backup's archive. */
+export const ARCHIVE_IN_USE = "the archive is in use: "
+
 /**
  * Returns the `KvErrorCode` for a store's error text. Only the start of the text is matched, because the rest can quote
  * a user's key.
@@ -30,6 +33,7 @@ export const codeOfText = (text: string): KvErrorCode | undefined => {
   if (text.startsWith(PERMISSION_DENIED)) return "missing-right"
   if (text === droppedText) return "history-restored"
   if (text.startsWith(DATA_DAMAGED)) return "damaged"
+  if (text.startsWith(ARCHIVE_IN_USE)) return "archive-in-use"
   if (isOverLimit(text) || text.startsWith(REPLY_TOO_LARGE)) return "too-large"
   return /^the data at timestamp \d+ was garbage collected/.test(text) ? "history-collected" : undefined
 }
