@@ -9,6 +9,7 @@ import {
   readBase,
   readLogObject,
   readTimeline,
+  recordClose,
   restoreBase,
   runWriter,
   within
@@ -69,6 +70,12 @@ export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 *
     const writer = runWriter(endpoint, archive, { keepMs, onEvent: (event) => events.push(event) })
     return closable(Effect.map(writer, (started) => ({ ...started, events })))
   })
+
+/** Frees the archive for an automatic restore, as the close of its database does, or `ctl backup declare-dead`. */
+export const closeArchive = Effect.fnUntraced(function* (faulty: Archive) {
+  const archive = viewOf(faulty)
+  yield* recordClose(archive, (yield* readTimeline(archive))!.last)
+})
 
 export type Writer = Effect.Success<ReturnType<typeof startWriter>>
 

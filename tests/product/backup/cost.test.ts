@@ -55,7 +55,7 @@ test.each([true, false])("a frozen writer stops although its next number was mer
     const startOther = Effect.tap(runWriter(store.endpoint, archive, merging), ({ flush }) => flush)
     const early = hasWritten ? undefined : yield* startOther
     const frozen = yield* startWriter(store, slow)
-    yield* frozen.flush
+    if (hasWritten) yield* frozen.flush
     yield* store.write({ a: "1" })
     yield* until("the frozen upload", () => slow.waiting.length > 0)
     const other = early ?? (yield* startOther)

@@ -14,6 +14,7 @@ import {
 } from "@reefkv/backup"
 import { Clock, Effect, Exit, Fiber, Scope, Semaphore } from "effect"
 import {
+  closeArchive,
   dayMs,
   gated,
   inWorld,
@@ -193,27 +194,24 @@ test(
 )
 
 test(
-  "a writer that cannot hand over keeps the archive while it writes, and after it has taken the archive",
+  "a writer that cannot hand over keeps the archive until it has closed, and after it has taken the archive",
   inWorld(function* ({ archive, store }) {
     const writer = yield* startWriter(store, archive)
-    yield* writer.flush
+    yield* Effect.andThen(writer.flush, closeArchive(archive))
     const next = yield* start(archive)
-    let count = 0
-    const load = yield* Effect.forkChild(
-      Effect.forever(
-        Effect.delay(
-          Effect.suspend(() => store.write({ [count++]: "" })),
-          2_000
-        )
-      )
-    )
-    expect((yield* Effect.flip(next.write({ a: "1" }))).message).toContain("Stop that writer")
-    yield* Fiber.interrupt(load).pipe(Effect.andThen(writer.flush), Effect.andThen(writer.close))
+    yield* Effect.andThen(store.write({ b: "1" }), writer.flush)
+    for (const silentMs of [0, 60_000]) {
+      yield* Effect.sleep(silentMs)
+      const refusal = yield* Effect.flip(next.write({ a: "1" }))
+      expect(refusal).toMatchObject({ code: "archive-in-use", message: expect.stringContaining("declare-dead") })
+    }
+    yield* Effect.andThen(writer.close, closeArchive(archive))
+    yield* Effect.sleep(250)
     yield* Effect.andThen(next.write({ a: "2" }), next.flush)
     expect(yield* next.all).toEqual({ ...(yield* store.all), a: "2" })
     const copy = yield* Effect.tap(openStore(), ({ endpoint }) => restoreIfEmpty(endpoint, archive))
     const early = yield* startWriter(copy, archive)
-    expect((yield* Effect.flip(early.flush)).message).toContain("a database with restoreIfEmpty holds")
+    expect((yield* Effect.flip(early.flush)).message).toContain("with restoreIfEmpty or durable holds")
     yield* Effect.andThen(early.close, next.finish)
     yield* (yield* startWriter(copy, archive)).flush
     yield* Effect.sleep(20_000)

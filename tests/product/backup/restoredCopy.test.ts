@@ -2,23 +2,35 @@
 import { expect, test } from "bun:test"
 import { logName, restoreAt, restoreIfEmpty } from "@reefkv/backup"
 import { Effect } from "effect"
-import { gated, inWorld, keysAt, moment, openStore, problemOf, startWriter, typesOf, until } from "../writerWorld.ts"
+import {
+  closeArchive,
+  gated,
+  inWorld,
+  keysAt,
+  moment,
+  openStore,
+  problemOf,
+  startWriter,
+  typesOf,
+  until
+} from "../writerWorld.ts"
 
 const send = (store, writer, changes) => Effect.andThen(store.write(changes), writer.flush)
 const byHand = (archive, at) => Effect.tap(openStore(), ({ endpoint }) => restoreAt(archive, endpoint, { at }))
-const atStart = (archive) => Effect.tap(openStore(), ({ endpoint }) => restoreIfEmpty(endpoint, archive))
+const atStart = (archive) =>
+  Effect.tap(openStore(), ({ endpoint }) => Effect.andThen(closeArchive(archive), restoreIfEmpty(endpoint, archive)))
 const withoutBases = (archive) => gated(archive, (name) => name.startsWith("base/"))
 
 test(
   "a copy is refused without a change if the original has sent changes since the restore",
-  inWorld(function* ({ archive, skip, store }) {
+  inWorld(function* ({ archive, store }) {
     const writer = yield* startWriter(store, archive)
     yield* writer.flush
     const atMs = yield* moment
     yield* send(store, writer, { a: "1" })
     const copies = [yield* byHand(archive), yield* byHand(archive, atMs), yield* atStart(archive)]
-    yield* skip(300_000)
     yield* send(store, writer, { a: "2" })
+    yield* closeArchive(archive)
     const objects = new Map(archive.objects)
     for (const copy of copies) {
       expect(yield* problemOf(yield* startWriter(copy, archive))).toContain("has received changes since")
@@ -48,25 +60,6 @@ test(
     yield* slow.latch.open
     yield* next.flush
     expect(yield* keysAt(archive)).toEqual({ a: "right" })
-  })
-)
-
-test(
-  "a new container takes over although the old one has written during its restore, and reports what it lacks",
-  inWorld(function* ({ archive, store }) {
-    const old = yield* startWriter(store, archive)
-    yield* send(store, old, { a: "1" })
-    const copy = yield* atStart(archive)
-    yield* Effect.sleep(20_000)
-    yield* store.write({ late: "1" })
-    const lateMs = yield* moment
-    yield* old.flush
-    const next = yield* startWriter(copy, archive)
-    yield* send(copy, next, { a: "2" })
-    expect(next.events[0].message).toContain("without the changes that the old one has sent after")
-    expect(yield* keysAt(archive)).toEqual({ a: "2" })
-    expect(yield* keysAt(archive, lateMs)).toEqual({ a: "1", late: "1" })
-    expect(yield* problemOf(old)).toContain("another writer has continued")
   })
 )
 

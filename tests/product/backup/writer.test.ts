@@ -108,7 +108,8 @@ test(
     const names = namesIn(archive, "")
     const second = yield* startWriter(store, archive)
     yield* second.flush
-    expect(namesIn(archive, "")).toEqual(names)
+    // Each run begins with one log object.
+    expect(namesIn(archive, "")).toEqual([...names, "log/00000000/000000000003"])
     yield* store.write({ a: "2" })
     yield* second.flush
     expect(second.status().restorable).toHaveLength(1)

@@ -2,9 +2,9 @@ import { expect, test } from "bun:test"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { makeMemoryArchive, restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup"
+import { makeMemoryArchive, restoreAt, restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup"
 import { Deferred, Effect, Stream } from "effect"
-import { dayMs, inWorld, openStore, startWriter, viewOf } from "../writerWorld.ts"
+import { closeArchive, dayMs, inWorld, moment, openStore, startWriter, viewOf } from "../writerWorld.ts"
 
 const away = () => makeMemoryArchive({ isAway: true })
 
@@ -18,7 +18,7 @@ test(
     yield* first.flush
     yield* store.write({ a: undefined, c: "2" })
     yield* first.flush
-    yield* first.close
+    yield* Effect.andThen(first.close, closeArchive(archive))
 
     const next = yield* openStore()
     expect(yield* restoreIfEmpty(next.endpoint, archive)).toMatchObject({ keys: 2, changes: 2 })
@@ -51,7 +51,7 @@ test("a new directory gets the newest state once, however many ask at the same t
     const writer = yield* startWriter(store, archive)
     yield* writer.flush
     yield* store.write({ a: "1" })
-    yield* writer.flush
+    yield* Effect.andThen(writer.flush, closeArchive(archive))
   })()
   const parent = mkdtempSync(join(tmpdir(), "reefkv-restore-"))
   const directory = join(parent, "app.db")
@@ -72,7 +72,7 @@ test(
   inWorld(function* ({ archive, store }) {
     const writer = yield* startWriter(store, archive)
     yield* store.write({ a: "1" })
-    yield* writer.flush
+    yield* Effect.andThen(writer.flush, closeArchive(archive))
     const interrupted = Effect.fnUntraced(function* (restore) {
       const target = yield* openStore()
       const reached = Deferred.makeUnsafe()
@@ -83,16 +83,16 @@ test(
     const ifEmpty = (endpoint, options) => restoreIfEmpty(endpoint, archive, options)
     const [early, late] = [yield* interrupted(ifEmpty), yield* interrupted(ifEmpty)]
     yield* store.write({ a: "2" })
-    yield* writer.flush
+    yield* Effect.andThen(writer.flush, closeArchive(archive))
     yield* ifEmpty(early.endpoint)
     expect(yield* early.all).toEqual({ a: "2" })
 
-    // The restored database takes the archive over without this change, so the log of the first base ends.
+    // A database goes back in time, so the log of the first base ends.
+    const atMs = yield* moment
     yield* store.write({ lost: "1" })
-    yield* writer.flush
-    yield* writer.close
-    yield* early.write({ a: "3" })
-    yield* (yield* startWriter(early, archive)).flush
+    yield* Effect.andThen(writer.flush, writer.close)
+    const back = yield* Effect.tap(openStore(), ({ endpoint }) => restoreAt(archive, endpoint, { at: atMs }))
+    yield* Effect.andThen((yield* startWriter(back, archive)).flush, closeArchive(archive))
     expect((yield* Effect.flip(ifEmpty(late.endpoint))).message).toContain("has a newer state")
   })
 )
@@ -109,6 +109,7 @@ const agingStates = async (count: number) => {
         yield* skip(21 * dayMs)
         yield* writer.flush
       }
+      yield* closeArchive(archive)
       states.push(new Map(archive.objects))
     }
   })()
