@@ -33,7 +33,7 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
   const { background } = standby
   const store = internalStore(standby)
   const unfilled = new UnfilledUnique(clock, leaseMs, () => indexer, timeoutMs)
-  const shapes = new Shapes(store, clock, leaseMs, (one) => indexer.fillInBackground(one), onEvent, unfilled)
+  const shapes = new Shapes(store, clock, leaseMs, (one, due) => indexer.inBackground(one, due), onEvent, unfilled)
   const rewritten = new RewrittenRows(store)
   const work = { store: rewritten.store, shapes, leaseMs, clock, signal: background.signal }
   const indexer: Indexer = new Indexer(work, background, onEvent)

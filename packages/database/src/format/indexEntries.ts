@@ -72,6 +72,17 @@ const fieldsIn = (index: string): ReadonlyArray<Field> => {
 
 export const fieldCountOf = (index: string): number => fieldsIn(index).length
 
+/** Returns a function that gives a row's values in one field of an index. A row that does not fit the path has none. */
+export const fieldValuesOf = (
+  index: string,
+  at: number,
+  isLiteral: boolean
+): ((row: unknown) => ReadonlyArray<unknown>) => {
+  const { name, steps } = fieldsIn(index)[at] as Field
+  if (isLiteral || steps === undefined) return (row) => valuesAt(row, name)
+  return (row) => unlessUnindexable(() => valuesAt(row, name, steps))
+}
+
 /**
  * Caches `indexOf` by collection and index, up to `parsedMax` entries. The cached arrays are only prefixes, and are
  * never returned as entries.

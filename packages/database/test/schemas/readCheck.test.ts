@@ -253,7 +253,7 @@ test("a find by the second field of an index neither returns nor deletes a row o
   await db.in(define(coupon(z.string()), options)).put(1, { shop: "a", expiresAt: "2099-01-01" })
   const expired = db.in(define(coupon(z.date()), options)).find({ shop: "a" }, { to: { expiresAt: now } })
   await expect(expired.values()).rejects.toMatchObject({ reason: "invalid-value", field: "expiresAt" })
-  await expect(expired.delete()).rejects.toThrow("a row's expiresAt has the type string")
+  await expect(expired.delete()).rejects.toMatchObject({ reason: "invalid-value", field: "expiresAt" })
 })
 
 test("a message of the wrong type is refused", async () => {

@@ -7,6 +7,7 @@ import { shown } from "../../format/shown.ts"
 import { basicTypesAt } from "../../schemas/structure/basicTypesAt.ts"
 import { memoized } from "../../schemas/tree/Schema.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
+import { type TypedField, typedField, typeOf } from "../definitions/typedFields.ts"
 import { boundTypeOf } from "../lists/checkBounds.ts"
 import type { Selection } from "../lists/selectRows.ts"
 import { ColumnReader } from "../ordering/columns.ts"
@@ -21,7 +22,6 @@ import {
   whyUnordered
 } from "../ordering/order.ts"
 import { columnsMax } from "../ordering/terms.ts"
-import { type TypedField, typedField, typeOf } from "../queries/checkSearchTypes.ts"
 import type { Listed } from "../queries/Query.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
@@ -61,7 +61,7 @@ const typedFieldsOf = memoized((_: AnyCollection) => new Map<string, TypedField 
 const asArray = ({ schema }: AnyCollection, field: string): TypedField | undefined => {
   const types = [...(basicTypesAt(schema, stepsOf(field) ?? [field]) ?? [])]
   const stated = types.filter((type) => type !== "undefined" && type !== "null").join()
-  return stated === "array" || stated === "set" ? { field, stated, accepted: new Set() } : undefined
+  return stated === "array" || stated === "set" ? { field, stated: [stated], accepted: new Set() } : undefined
 }
 
 const typesOf = (definition: AnyCollection, field: string): TypedField | undefined => {
@@ -124,7 +124,7 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
     if (part === undefined) throw wrong(whyUnordered(value))
     if (part !== null && typed?.accepted.has(typeOf(value)) === false) {
       const remedy = typed.accepted.size > 0 ? "Convert the value first" : `Its elements are ${shown(`${field}[]`)}`
-      throw wrong(`the schema has the type ${typed.stated}, got ${typeOf(value)}. ${remedy}`)
+      throw wrong(`the schema has the type ${typed.stated.join(" or ")}, got ${typeOf(value)}. ${remedy}`)
     }
     return typeof part === "object" ? detached(part) : condition.ignoreCase ? foldedPart(part) : part
   }
@@ -160,7 +160,7 @@ export const foldedFieldsOf = (definition: AnyCollection, given: unknown = []): 
     const typed = typesOf(definition, field)
     if (typed?.accepted.has("string") !== false) continue
     const elements = typed.accepted.size > 0 ? "" : `. Its elements are ${shown(`${field}[]`)}`
-    throw wrong(`is for strings, but the schema gives ${shown(field)} the type ${typed.stated}${elements}`)
+    throw wrong(`is for strings, but the schema gives ${shown(field)} the type ${typed.stated.join(" or ")}${elements}`)
   }
   return given
 }

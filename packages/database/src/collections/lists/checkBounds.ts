@@ -4,11 +4,10 @@
  */
 import type { KvSnapshot } from "@reefkv/client"
 import { isBytes } from "@reefkv/wire"
-import { CollectionError, errorIn } from "../../errors/errors.ts"
+import { errorIn } from "../../errors/errors.ts"
 import { entryStart } from "../../format/indexEntries.ts"
 import { stepsOf, valuesAt } from "../../format/indexPaths.ts"
 import { tuplesWith } from "../../format/layout.ts"
-import { decodeValue } from "../../format/values.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { within } from "../keys/cursors.ts"
@@ -17,21 +16,11 @@ import { refuseUnset, unsetOptionIn } from "../keys/unsetOptions.ts"
 import type { Listed, Pages, Query, WriteQuery } from "../queries/Query.ts"
 import type { Search } from "../queries/Search.ts"
 import { searchIndex } from "../queries/searchIndex.ts"
-import { valueToStore } from "../rows/readValue.ts"
+import { valueOrStored } from "../rows/readValue.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 
 export const boundTypeOf = (value: unknown): string =>
   isBytes(value) ? "bytes" : typeof value === "object" ? "Date" : typeof value
-
-/** Returns a row's value for a check. If a migration fails it returns the stored value, so that the row can still be deleted. */
-export const valueOrStored = async (definition: AnyCollection, { key, row }: Listed): Promise<unknown> => {
-  try {
-    return await valueToStore(definition, row, key)
-  } catch (error) {
-    if (!(error instanceof CollectionError)) throw error
-    return decodeValue(row.encoded)
-  }
-}
 
 /** Returns the types of a field or path in a row. */
 const typesAt = async (definition: AnyCollection, listed: Listed, field: string): Promise<ReadonlyArray<string>> =>

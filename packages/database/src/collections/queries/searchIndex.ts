@@ -8,7 +8,7 @@ import { type Entry, type KvSnapshot, localProcess } from "@reefkv/client"
 import { copyInto, equalBytes, type PairPage, partOfBytes, slabCopy, slabJoin, viewOf } from "@reefkv/wire"
 import { onRowsRead } from "../../calls/CallMeter.ts"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
-import { fieldCountOf } from "../../format/indexEntries.ts"
+import { fieldCountOf, fieldValuesOf } from "../../format/indexEntries.ts"
 import { optionsOfIndex, pathsOfIndex } from "../../format/indexPaths.ts"
 import { tupleLength } from "../../format/key.ts"
 import { decodeRow, indexOf, join, keyBytesMax, type Range, restOf, rowsOf, tuplesWith } from "../../format/layout.ts"
@@ -19,8 +19,10 @@ import { read, storable, tryReadIndex } from "../../store/read.ts"
 import { hasExpired, scanRows } from "../../store/storedRows.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
+import { typeOf } from "../definitions/typedFields.ts"
 import { isIn, LowestSortKeys, type SortedHit } from "../keys/LowestSortKeys.ts"
-import { valueWithTimes } from "../rows/readValue.ts"
+import { readValue, valueWithTimes } from "../rows/readValue.ts"
+import { isOtherType, statedFieldsOf } from "../shapes/indexTypes.ts"
 import type { ReadyIndex } from "../shapes/ReadyIndexes.ts"
 import type { Shapes } from "../shapes/shapes.ts"
 import type { Listed } from "./Query.ts"
@@ -90,10 +92,13 @@ export const storedIndexOf = async (shapes: Shapes, reader: KvSnapshot, asked: S
   return { index: isUsable ? index : undefined, stored, hasPaths, isLiteral }
 }
 
+/** Values of different types are never equal, so `by` and `getBy` can use an index whatever its types are. */
+const suitsTypes = ({ hasOtherTypes }: ReadyIndex, { bounds }: Search): boolean => !hasOtherTypes || "value" in bounds
+
 export const planOf = async (shapes: Shapes, reader: KvSnapshot, asked: Search): Promise<SearchPlan> => {
   const { hasPaths, index, isLiteral, stored } = await storedIndexOf(shapes, reader, asked)
   const gaps = index?.defaults.length ? await gapsFor(shapes, reader, asked, index, isLiteral) : noGaps
-  const ready = index !== undefined && gaps !== undefined ? { index, gaps } : undefined
+  const ready = index !== undefined && gaps !== undefined && suitsTypes(index, asked) ? { index, gaps } : undefined
   return { search: ready === undefined ? asked : stored, ready, hasPaths, isLiteral }
 }
 
@@ -143,6 +148,7 @@ const firstPage = async (
   const { all, definition, holes, isOneValue, name, range, reverse } = search
   const index = shapes.indexes.likelyIndex(definition, name, reader)
   if (index?.field !== name || index.defaults.length + holes.length + pathsOfIndex(name).length > 0) return undefined
+  if (!suitsTypes(index, search)) return undefined
   const isPoint = index.isUnique && isOneValue
   if (all.start.length >= keyBytesMax || (isPoint && range !== all)) return undefined
   const { sortKeyStart, rowPrefix } = index
@@ -328,6 +334,10 @@ const hitsInRows = async (
   const rows = rowsOf(definition.name)
   const first = (hits: Array<Hit>) =>
     hits.sort((a, b) => (reverse ? -1 : 1) * Buffer.compare(a.sortKey, b.sortKey)).slice(0, limit)
+  const typed = ("value" in search.bounds ? [] : statedFieldsOf(definition, search.name)).map((field) => {
+    const valuesOf = fieldValuesOf(search.name, field.at, false)
+    return (value: unknown) => valuesOf(value).some((one) => isOtherType(field, typeOf(one)))
+  })
   let hits: Array<Hit> = []
   for await (const page of scanRows(reader, tuplesWith(rows), undefined)) {
     // Charge the scanned rows to the tick's call budget. Otherwise a loop of such searches would block commits, and the
@@ -337,6 +347,8 @@ const hitsInRows = async (
     for (const { key, row } of page) {
       const packed = key.subarray(rows.length)
       const value = await valueWithTimes(definition, row, key, shapes)
+      // A value of the wrong type has no place in the order, so fail if a read refuses its row.
+      if (typed.some((hasOtherType) => hasOtherType(value))) await readValue(definition, row, key, shapes)
       const entry = lowest.of(value, packed)
       if (entry === undefined || !isIn(range, entry)) continue
       if (hits.push({ entry, sortKey: entry, packed }) >= 2 * limit) hits = first(hits)

@@ -158,8 +158,8 @@ class Conversion {
   /** Adds the unique indexes that the definition declares. Other indexes are filled later, beside the writers. */
   private withDeclared(shape: StoredShape): StoredShape {
     const due = this.needs.filter((need) => need.unique && need.migrations <= this.version && !isDroppedIn(shape, need))
-    const { adding = [], literal = [] } = withAdded(shape, this.definition, missingIn(shape, due))
-    return { ...shape, adding, literal }
+    const { adding = [], literal = [], types } = withAdded(shape, this.definition, missingIn(shape, due))
+    return { ...shape, adding, literal, types }
   }
 
   /** Switches the written version, and takes each unique index whose values may change out of force. */

@@ -1,7 +1,8 @@
 /** Decides whether a search can use an index, and remembers the answer for one lease. shapes.ts explains the states. */
 
-import type { Isolation, KvSnapshot } from "@reefkv/client"
+import type { Isolation, KvSnapshot, Store } from "@reefkv/client"
 import { equalBytes } from "@reefkv/wire"
+import { CollectionError } from "../../errors/errors.ts"
 import { indexOf, rowsOf, shapeKey } from "../../format/layout.ts"
 import { later } from "../../format/timestamps.ts"
 import { read, timestampOf } from "../../store/read.ts"
@@ -10,6 +11,7 @@ import type { Index } from "../definitions/indexEntries.ts"
 import { asStored, checkFit, demandsOf, type Need, searchedIn } from "./fitShape.ts"
 import type { IndexWarnings } from "./IndexWarnings.ts"
 import { mayHaveUnlisted } from "./indexDefaults.ts"
+import { endsHaveOtherType, isInDoubt, isUnlisted, statedFieldsOf } from "./indexTypes.ts"
 import { decodeShape, type StoredShape } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
 
@@ -38,6 +40,8 @@ export interface ReadyIndex extends Index {
    */
   readonly rowPrefix: Uint8Array
   readonly sortKeyStart: number
+  /** True if a field may have values of another type than the schema states. Only a search for a value can use it then. */
+  readonly hasOtherTypes: boolean
   /** The fields whose gaps a search must read too. */
   readonly defaults: ReadonlyArray<{
     readonly own: FieldDefault
@@ -50,10 +54,12 @@ export interface ReadyIndex extends Index {
 interface Host {
   readonly warnings: IndexWarnings
   newestOf(collection: string): StoredShape | undefined
+  onOtherTypes(definition: AnyCollection): void
 }
 
 export class ReadyIndexes {
   private readonly shapes: Host
+  private readonly store: Store
   private readonly leaseMs: number
   /** For each ready index, the range of timestamps in which a search can use the index without reading the shape. */
   private readonly ready = new WeakMap<
@@ -61,9 +67,12 @@ export class ReadyIndexes {
     { readonly index: ReadyIndex; readonly from: bigint; readonly to: bigint }
   >()
   private readonly lastReady = new WeakMap<AnyCollection, Map<string, ReadyIndex>>()
+  /** The indexes without a list of types whose ends had the stated types. */
+  private readonly sampled = new WeakSet<Need>()
 
-  constructor(shapes: Host, leaseMs: number) {
+  constructor(shapes: Host, store: Store, leaseMs: number) {
     this.shapes = shapes
+    this.store = store
     this.leaseMs = leaseMs
   }
 
@@ -92,7 +101,14 @@ export class ReadyIndexes {
       const stored = asStored(own, need, name)
       return { own, storedField: stored.field, hasUnlisted: mayHaveUnlisted(shape, stored) }
     })
+    const fields = statedFieldsOf(definition, field, name)
+    let mistyped = fields.find((one) => isInDoubt(shape, one))
+    for (const one of this.sampled.has(need) ? [] : fields.filter((one) => isUnlisted(shape, one)))
+      mistyped ??= (await endsHaveOtherType(this.store, definition.name, shape, one)) ? one : undefined
+    if (mistyped === undefined) this.sampled.add(need)
+    else this.shapes.onOtherTypes(definition)
     const index = {
+      hasOtherTypes: mistyped !== undefined,
       field: name,
       isUnique: shape.unique.includes(name),
       defaults,
@@ -136,12 +152,20 @@ export class ReadyIndexes {
   /**
    * Checks that the definition still fits the shape that the reader sees. A newer program writes rows in its version
    * without waiting for the lease, and an older program's index can lack those rows. So each search also reads the
-   * shape, concurrently with its first entries. Returns undefined if the check has completed synchronously.
+   * shape, concurrently with its first entries. The same holds for a value of another type. Returns undefined if the check has completed synchronously.
    */
   checkVersion(definition: AnyCollection, index: ReadyIndex, reader: KvSnapshot): Promise<void> | undefined {
     const check = (bytes: Uint8Array | undefined): undefined => {
-      if (bytes !== undefined && !equalBytes(bytes, index.shapeBytes))
-        checkFit(decodeShape(definition.name, bytes), definition)
+      if (bytes === undefined || equalBytes(bytes, index.shapeBytes)) return
+      const shape = decodeShape(definition.name, bytes)
+      checkFit(shape, definition)
+      if (index.hasOtherTypes) return
+      const mistyped = statedFieldsOf(definition, index.need.field, index.field).find((one) => isInDoubt(shape, one))
+      if (mistyped === undefined) return
+      this.onOtherShape(definition)
+      const { field, stated } = mistyped
+      const problem = `${field} must be ${stated}, but a program has written another type. db.checkIndexes(collection) lists such rows`
+      throw new CollectionError("invalid-value", problem, { collection: definition.name, field })
     }
     const reading = read(reader, index.shapeKey)
     return reading instanceof Promise ? reading.then(check) : check(reading)

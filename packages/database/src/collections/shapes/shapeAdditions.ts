@@ -6,6 +6,7 @@ import { isQueueRows } from "../definitions/queueRows.ts"
 import { isSameReference, referenceAt } from "../definitions/references.ts"
 import { checkFit, type Demands, defaultsAt, dueIn, type Need, needAt } from "./fitShape.ts"
 import { defaultedWith, firstDefaulted } from "./indexDefaults.ts"
+import { searchedFieldsOf, statedFieldsOf, withFirstTypes } from "./indexTypes.ts"
 import { stepsOf } from "./recordedSteps.ts"
 import {
   type AddedIndex,
@@ -37,7 +38,7 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
   const renamed = uniqueAt(migrations).filter((need) => need !== undefined)
   const own = demands.needs.filter((need) => need.migrations <= migrations)
   const due = [...own, ...renamed]
-  return {
+  const shape: StoredShape = {
     version: 1,
     key: definition.keyTypes,
     unique: due.filter(({ unique }) => unique).map(({ field }) => field),
@@ -54,6 +55,7 @@ export const firstShapeOf = (definition: AnyCollection, demands: Demands): Store
     ...(isQueueRows(definition) && { isRepaired: true }),
     changes: 0
   }
+  return { ...shape, types: withFirstTypes(shape, searchedFieldsOf(shape, definition, demands.needs)) }
 }
 
 /**
@@ -126,7 +128,11 @@ export const withAdded = (
   added: ReadonlyArray<AddedIndex>
 ): ShapeChange => ({
   adding: [...shape.adding, ...added],
-  literal: [...(shape.literal ?? []), ...literalsFor(definition, added)]
+  literal: [...(shape.literal ?? []), ...literalsFor(definition, added)],
+  types: withFirstTypes(
+    shape,
+    added.flatMap(({ field }) => statedFieldsOf(definition, field))
+  )
 })
 
 /**

@@ -247,7 +247,8 @@ describe("a reversible migration", () => {
     const value = product.extend({ shelf: z.string().default("top") })
     const newer = products({ value, index: ["shelf"], migrations: [{ up: corrected, down, keeps: ["shelf"] }] })
     await world.db.indexed(newer)
-    expect(await world.db.in(newer).listBy("shelf").count()).toBe(4)
+    expect(await world.db.in(newer).by("shelf", "top").count()).toBe(3)
+    await expect(world.db.in(newer).listBy("shelf").count()).rejects.toThrow("shelf must be string, but this row has")
   })
 
   test("does not stop a backfill that keeps the old form", async () => {
