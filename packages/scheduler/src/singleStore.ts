@@ -195,7 +195,8 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
       }
       const safePoints = [{ keyspaceId: KEYSPACE_ID_NONE, ts: points.gc }]
       const intervalMs = Math.floor(stepMsOf(historyMs))
-      return { safePoints, isImmediate: true, intervalMs, ...lockOrders(nowMs, lives) }
+      // The only store has no followers, and its backup asks it directly.
+      return { safePoints, isImmediate: true, intervalMs, hasBackup: false, ...lockOrders(nowMs, lives) }
     })
 
     let lastTs = 0n

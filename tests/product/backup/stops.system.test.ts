@@ -1,5 +1,6 @@
 /** A clean stop or close under load leaves every acknowledged write in the archive, or fails. */
 import { expect, test } from "bun:test"
+import { randomBytes } from "node:crypto"
 import { renameSync, writeFileSync } from "node:fs"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { connect, open, queue, unchecked } from "../../../packages/reefkv/src/index.ts"
@@ -53,16 +54,42 @@ const startNode = async (programs, peers: ReadonlyArray<string>, i: number, flag
   return node
 }
 
+const startThreeNodes = async (programs) => {
+  const [peers, to] = [freeAddresses(3), programs.at("archive")]
+  const nodes = await Promise.all(peers.map((_, i) => startNode(programs, peers, i, ["--backup.to", to])))
+  await awaitCondition(
+    "three replicas",
+    async () => (await programs.ctl("--pd", peers.join(), "status")).code === 0 || undefined
+  )
+  return { nodes, peers, to }
+}
+
+huntTest(
+  "three nodes stop at once under load, with many raw keys: all exit with 0, and the archive has every write",
+  async () => {
+    await using programs = makePrograms()
+    const { nodes, peers, to } = await startThreeNodes(programs)
+    await using db = await connect(peers, { timeoutMs: 10_000, onEvent() {} })
+    await awaitFlush(db)
+    // These are more keys than a store lists unless it knows of the backup. The stop moves their region's leader.
+    for (let batch = 0; batch < 20; batch++) {
+      await db.raw.putMany(Array.from({ length: 50 }, (_, i) => [`${batch}/${i}`.padEnd(2_000), randomBytes(8_000)]))
+    }
+    const { end, more } = startLoad(db)
+    await more()
+    const ends = await Promise.all(nodes.map((node) => node.stop()))
+    const keys = await end()
+    for (const { code, stderr } of ends) expect(code, stderr).toBe(0)
+    expect(await missingIn(to, { ...keys, raw: [...keys.raw, "19/49".padEnd(2_000)] })).toEqual([])
+  },
+  timeoutMs
+)
+
 huntTest(
   "three nodes stop one after the other under load: all exit with 0, and the archive has every write",
   async () => {
     await using programs = makePrograms()
-    const [peers, to] = [freeAddresses(3), programs.at("archive")]
-    const nodes = await Promise.all(peers.map((_, i) => startNode(programs, peers, i, ["--backup.to", to])))
-    await awaitCondition(
-      "three replicas",
-      async () => (await programs.ctl("--pd", peers.join(), "status")).code === 0 || undefined
-    )
+    const { nodes, peers, to } = await startThreeNodes(programs)
     await using db = await connect(peers, { timeoutMs: 10_000, onEvent() {} })
     await awaitFlush(db)
     const { end, load, more } = startLoad(db)

@@ -125,6 +125,7 @@ export const makeAutomaticGc = (parts: Parts, tso: Tso, etcd: EtcdService, scope
       return {
         intervalMs: reportIntervalMs(cluster.regions.size),
         safePoints: scopes.safePoints(),
+        hasBackup: state.hasLogHold(),
         isImmediate: members().every(({ meta }) => reportedMs.has(meta.id)),
         ...(isMoving() ? lockOrders(tso.settledMs(), config()) : { lifeTimeMs, lockTs: 0n, rollbackTs: 0n })
       }

@@ -21,7 +21,7 @@ import type { EtcdRefusal } from "../etcd/EtcdRefusal.ts"
 import { nullKeyspaceId } from "../keyspaces/Keyspaces.ts"
 import type { Command, CommandLog, GcHold, GcHoldKind, Persisted } from "../records/persist.ts"
 import type { Tso } from "../time/Tso.ts"
-import { isBinding } from "./backupState.ts"
+import { isBinding, isLogHold } from "./backupState.ts"
 import type { ScopeCommands } from "./gcRecords.ts"
 import { refuseFuture, SafePoints, type SafePointTarget } from "./SafePoints.ts"
 import { type SavedSafePoint, safePointIn } from "./savedSafePoint.ts"
@@ -48,6 +48,8 @@ export interface GcStateService {
   txnSafePoint(): bigint
   /** The lowest barrier that has not expired, global barriers included. */
   lowestBarrier(): GcHold | undefined
+  /** True if a continuous backup has a hold that has not expired. */
+  hasLogHold(): boolean
   /**
    * Raises both safe points as far towards `target` as barriers allow. The caller must ensure that no lock is older
    * than `target`.
@@ -217,6 +219,7 @@ export const makeGcState = (
     gcSafePoint: () => points.gc,
     txnSafePoint: () => points.txn,
     lowestBarrier: () => [...live("barrier"), ...live("global-barrier")].sort((a, b) => Number(a.ts - b.ts))[0],
+    hasLogHold: () => live("global-barrier").some(isLogHold),
     advanceBoth: (target) =>
       changing.withPermit(
         Effect.flatMap(allowedTowards(target), ({ newTxnSafePoint }) => {

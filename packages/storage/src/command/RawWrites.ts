@@ -6,8 +6,9 @@
  * `sinceIndex`. A write that is not listed raises `sinceIndex`, and a reader with an older index must compare the whole
  * region. Indexes are the same on all replicas, so a reader can continue at another leader.
  *
- * A store that no backup has asked lists only its first few writes, which can precede the first request of a backup that
- * starts with it. Later writes cost it one comparison. Nothing is stored on disk.
+ * A backup asks only leaders, so the other stores learn of it from the scheduler (SafePointRounds.ts). A store that knows
+ * of no backup lists only its first few writes, which can precede the news of a backup that starts with it. Later writes
+ * cost it one comparison. Nothing is stored on disk.
  */
 import type { RegionChange, RegionObserver, RegionStatus, WriteCommand, WriteObserver } from "@reefkv/core"
 import type { EngineService } from "@reefkv/engine"
@@ -42,7 +43,7 @@ export interface RawWritesParts {
   readonly engine: Pick<EngineService, "latest">
   /** Runs a read of the engine, and returns false if it has failed. */
   readonly tryRead: (regionId: RegionId, read: () => void) => boolean
-  /** Called for each log entry with a raw write, once a backup has asked. */
+  /** Called for each log entry with a raw write, while the store knows of a backup. */
   readonly onWrite: (regionId: RegionId) => void
 }
 
@@ -50,6 +51,7 @@ export class RawWrites implements RegionObserver, WriteObserver {
   private readonly parts: RawWritesParts
   private readonly lists = new Map<RegionId, List>()
   private isAsked = false
+  private hasBackup = false
   private bytes = 0
   /** The bytes of all entries so far, including those that were dropped. */
   private addedBytes = 0
@@ -63,6 +65,11 @@ export class RawWrites implements RegionObserver, WriteObserver {
     this.isAsked = true
   }
 
+  /** Takes the scheduler's word on whether the cluster has a continuous backup. */
+  onBackupKnown(hasBackup: boolean): void {
+    this.hasBackup = hasBackup
+  }
+
   /** Returns the sorted keys of the range that were written after `index`, or undefined if they are not known. */
   keysSince(status: RegionStatus, index: number, { end, start }: KeyRange): ReadonlyArray<Uint8Array> | undefined {
     const { entries = [], sinceIndex = 0 } = this.lists.get(status.region.id) ?? {}
@@ -74,14 +81,15 @@ export class RawWrites implements RegionObserver, WriteObserver {
   }
 
   readonly onApply: WriteObserver["onApply"] = (regionId, writes, _batch, index = Number.POSITIVE_INFINITY) => {
+    const isWanted = this.isAsked || this.hasBackup
     let list: List | undefined
     for (const write of writes) {
       if (!this.isRaw(write)) continue
       list ??= this.listOf(regionId)
-      const isListing = this.isAsked || this.addedBytes < unaskedBytesMax
+      const isListing = isWanted || this.addedBytes < unaskedBytesMax
       if (!isListing || !this.add(regionId, list, write, index)) this.forgetUntil(list, index)
     }
-    if (list === undefined || !this.isAsked) return
+    if (list === undefined || !isWanted) return
     while (this.bytes > (this.parts.bytesMax ?? usualRawWritesBytes)) this.forgetOlderHalf()
     this.parts.onWrite(regionId)
   }

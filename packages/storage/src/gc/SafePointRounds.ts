@@ -130,6 +130,7 @@ export class SafePointRounds {
     this.intervalMs = Math.max(ownMs, this.orders?.intervalMs ?? 0)
     if (this.orders !== undefined) {
       this.learn(this.orders.safePoints, this.orders.isImmediate)
+      runner.rawWrites.onBackupKnown(this.orders.hasBackup)
       if (this.orders.lockTs > 0n) this.hasOldLocks.openUnsafe()
     } else if (this.nowMs() - this.askedMs >= runner.config.gcAskMs) yield* this.ask()
     return resolved.lowest > 0n && resolved.ranges.length > 0
