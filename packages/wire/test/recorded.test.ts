@@ -55,7 +55,7 @@ test("the recorded bytes contain most messages", () => {
       ) &&
       name !== "recoverypb.DiscardReplicaRequest" &&
       !name.startsWith("backuppb.NoteStop") &&
-      !/^kvrpcpb\.(CheckedReads|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
+      !/^kvrpcpb\.(CheckedReads|ClockReading|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
       !/^metapb\.(CpuReport|HealthReport|LinkReport|LogPosition|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport|Lineage)$/.test(
         name
       )

@@ -62,7 +62,7 @@ export const blockCommand = (
   since: BlockSince | undefined,
   contextOf: (region: CachedRegion) => kvrpcpb.Context = ({ context }) => context
 ): Command<BlockReply> =>
-  unary("readBlock", range.start, { write: false, resend: true }, (call, region, timeoutMs) => {
+  unary("readBlock", range.start, { write: false, resend: true, sendsClock: isRaw }, (call, region, timeoutMs) => {
     const request = backuppb.ReadBlockRequest.create({
       context: contextOf(region),
       ...requestBounds(codec, region, range),

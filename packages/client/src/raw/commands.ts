@@ -39,6 +39,7 @@ export class GetCommand implements Command<kvrpcpb.RawGetResponse>, BatchTranspo
   readonly before = false
   readonly write = false
   readonly resend = true
+  readonly sendsClock = true
   readonly key: Uint8Array
   readonly codec: KeyCodec
   readonly cf: string
@@ -117,7 +118,7 @@ const batched = <Name extends BatchedName>(
   }
 })
 
-const READ = { write: false, resend: true }
+const READ = { write: false, resend: true, sendsClock: true }
 
 export const deleteCommand = (codec: KeyCodec, key: Uint8Array, how: WriteHow): Command<kvrpcpb.RawDeleteResponse> => {
   const { cf, forCas, whyRefused } = how
@@ -222,21 +223,25 @@ export const swapCommand = (
   ttl: number,
   whyRefused?: CommandKind["whyRefused"]
 ): Command<kvrpcpb.RawCASResponse> =>
-  unary("rawCompareAndSwap", key, { write: true, resend: false, whyRefused }, (call, { context }, timeoutMs) =>
-    call(
-      services.Tikv.methods.RawCompareAndSwap,
-      {
-        context,
-        key: codec.encodeKey(key),
-        value,
-        previousNotExist: expected === undefined,
-        previousValue: expected ?? EMPTY,
-        cf,
-        ttl,
-        delete: false
-      },
-      timeoutMs
-    )
+  unary(
+    "rawCompareAndSwap",
+    key,
+    { write: true, resend: false, sendsClock: true, whyRefused },
+    (call, { context }, timeoutMs) =>
+      call(
+        services.Tikv.methods.RawCompareAndSwap,
+        {
+          context,
+          key: codec.encodeKey(key),
+          value,
+          previousNotExist: expected === undefined,
+          previousValue: expected ?? EMPTY,
+          cf,
+          ttl,
+          delete: false
+        },
+        timeoutMs
+      )
   )
 
 /** The checksum of the part of the range that is inside the region. */

@@ -33,6 +33,8 @@ export interface Command<Reply extends RegionReply> {
    * leader.
    */
   readonly isReplicaRead?: boolean
+  /** True if the command reads without a timestamp, so that each attempt carries a reading of the client's clock. */
+  readonly sendsClock?: boolean
   /** True if the command can be sent again when it is unknown whether it was applied. */
   readonly resend: boolean
   /**
@@ -54,7 +56,7 @@ export interface Command<Reply extends RegionReply> {
   readonly transport: BatchTransport<Reply> | UnaryTransport<Reply>
 }
 
-export type CommandKind = Pick<Command<RegionReply>, "resend" | "whyRefused" | "write">
+export type CommandKind = Pick<Command<RegionReply>, "resend" | "sendsClock" | "whyRefused" | "write">
 
 /** The transport of a command that is sent on the store's BatchCommands stream. */
 export interface BatchTransport<Reply extends RegionReply> {

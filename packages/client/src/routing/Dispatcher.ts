@@ -67,6 +67,8 @@ export interface DispatcherOptions {
   /** The maximum number of open calls. Further calls fail. */
   readonly openCallsMax: number
   readonly retries: Retries
+  /** Returns the id under which the stores get this client's clock readings, or undefined if they get none. */
+  readonly clockId?: () => number | undefined
   readonly slot?: GateSlot
   readonly traces?: CallTraces | undefined
   /** Gets a new token for a call whose token has expired. */
@@ -218,9 +220,14 @@ export class Dispatcher implements CallOwner {
     })
   }
 
-  /** Sends one attempt. `target` is `region`, or a copy of it that addresses the replica that gets the request. */
-  private send(call: Call, region: CachedRegion, target: CachedRegion, to: StoreConnection, now: number): void {
+  /** Sends one attempt. `replica` is `region`, or a copy of it that addresses the replica that gets the request. */
+  private send(call: Call, region: CachedRegion, replica: CachedRegion, to: StoreConnection, now: number): void {
     const { command } = call
+    const clockId = command.sendsClock ? this.options.clockId?.() : undefined
+    const target =
+      clockId === undefined
+        ? replica
+        : { ...replica, context: { ...replica.context, clockReading: { clockId, ms: Math.round(now) } } }
     const refusal = command.whyRefused?.(target.peer.storeId)
     if (refusal !== undefined) {
       this.fail(call, "refused", refusal)

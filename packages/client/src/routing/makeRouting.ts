@@ -19,6 +19,7 @@ import type { Isolation } from "../contract/options.ts"
 import { Retries } from "../contract/Retries.ts"
 import type { ContextBase, VersionSearch } from "../keyForm/KeyForm.ts"
 import type { PdClient } from "../pd/PdClient.ts"
+import { isKnownToHave } from "../servers/abilities.ts"
 import type { Stores, StoresOptions } from "../store/Stores.ts"
 import type { CallTraces } from "../tracing/CallTraces.ts"
 import { Dispatcher } from "./Dispatcher.ts"
@@ -157,6 +158,13 @@ export const makeRouting = Effect.fnUntraced(function* (
   const retries = new Retries()
   const slot: GateSlot = {}
   let closed = false
+  let drawnClockId: number | undefined
+  const clockId = (): number | undefined => {
+    // An embedded store has no other replicas, so no other leader can replace it.
+    if (stores.isEmbedded || !isKnownToHave(parts, "clockReadings")) return undefined
+    drawnClockId ??= Math.floor(random.nextDoubleUnsafe() * 2 ** 48)
+    return drawnClockId
+  }
   const stats = (): ClientStats => {
     const { lookUps, openRequests } = stores.stats()
     const sum = (count: (one: (typeof all)[number]) => number): number =>
@@ -174,7 +182,7 @@ export const makeRouting = Effect.fnUntraced(function* (
     const cache = new RegionCache({ codec, context, regionsMax })
     const locator = new Locator({ pd, cache, codec, clock, fork, defer, search, refusal: refusalOfLookUps })
     const { traces } = parts
-    const limits = { attemptTimeoutMs, openCallsMax, renewToken, slot }
+    const limits = { attemptTimeoutMs, clockId, openCallsMax, renewToken, slot }
     const dispatcher = new Dispatcher({ cache, locator, stores, clock, random, fork, retries, traces, ...limits })
     all.push({ cache, locator, dispatcher })
     const runner = new Runner(dispatcher, clock, () => (closed ? closedError() : refusal?.()))

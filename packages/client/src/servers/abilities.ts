@@ -45,6 +45,8 @@ const abilities = {
 
   /** `page` limits the bytes of a reply. TiKV sends a reply of any size. */
   pageLimits: onlyReefKv,
+  /** `clock_reading` keeps a paused leader from answering a raw read with an old value. TiKV would ignore it. */
+  clockReadings: onlyReefKv,
   /** `count_limit` makes the store count keys. TiKV has to send the keys, and the client counts them. */
   countedScans: onlyReefKv,
   /** `shows_readable` asks for all keys that the client may read. TiKV has no rights for keys. */

@@ -75,6 +75,27 @@ export const inLeases: MutantsByName = {
     from: "leadMs > this.schedulerLeadMs",
     to: "false"
   },
+  "lease-ignores-client-clock": {
+    what: "a leader whose clocks have both stood still serves raw reads by the rest of its lease",
+    workload: "leases/raw-reads",
+    in: "isLeased",
+    from: "Math.max(unseenMs, missedMs)",
+    to: "unseenMs"
+  },
+  "reference-after-pause": {
+    what: "a leader compares a client's clock with a reading that arrived only after the leader's pause",
+    workload: "scenario/lease/raw-reads-without-reference",
+    in: "ClientClocks.unseenMs",
+    from: "basisMs > client.used.arrivedMs",
+    to: "true"
+  },
+  "queued-read-ignores-client-clock": {
+    what: "a raw read that the lease has not covered gets its read index from that lease",
+    workload: "scenario/lease/raw-reads",
+    in: "askReadIndex",
+    from: "reads.waitingClock",
+    to: "undefined"
+  },
   "old-commit-timestamp": {
     what: "a two-phase commit takes an old timestamp from a replaced scheduler, below a read of its key",
     workload: "scenario/lease/old-timestamp-two-phases",

@@ -125,8 +125,8 @@ export const inStores: MutantsByName = {
     what: "a follower serves reads from its applied data without a read index from its leader",
     workload: "reads",
     in: "askReadIndex",
-    from: 'if (mayRead(store, peer, "leaseIndex", reads.waitingTs) === "serve") {',
-    to: 'if (!raft.isLeader || mayRead(store, peer, "leaseIndex", reads.waitingTs) === "serve") {'
+    from: 'if (mayRead(store, peer, "leaseIndex", reads.waitingTs, reads.waitingClock) === "serve") {',
+    to: 'if (!raft.isLeader || mayRead(store, peer, "leaseIndex", reads.waitingTs, reads.waitingClock) === "serve") {'
   },
   "read-outlives-leadership": {
     what: "reads with a read index are answered before that index is applied",

@@ -16,6 +16,9 @@ const finders: ReadonlyArray<readonly [mutant: string, scenario: string, says: s
   ["clock-step-ends-lease-for-good", "clock-steps", "the leader has no lease"],
   ["lease-ignores-timestamps", "both-clocks-stop", "an update is lost"],
   ["short-pauses-forgotten", "short-pauses", "an update is lost"],
+  ["lease-ignores-client-clock", "raw-reads", "was overwritten"],
+  ["reference-after-pause", "raw-reads-without-reference", "was overwritten"],
+  ["queued-read-ignores-client-clock", "raw-reads", "was overwritten"],
   ["old-commit-timestamp", "old-timestamp-two-phases", "an update is lost"],
   ["new-leader-trusts-scheduler-lease", "old-timestamp-new-leader", "an update is lost"],
   ["follower-wakes-alone", "requests-to-sleeping-followers", "a follower answered"]

@@ -24,5 +24,6 @@ export const fixedSeeds: Readonly<Record<string, ReadonlyArray<number>>> = {
   "leases/five-voters": [1, 2],
   "leases/regions": [1, 2],
   "leases/schedulers": [1, 2],
-  "leases/transactions": [1]
+  "leases/transactions": [1],
+  "leases/raw-reads": [1]
 }

@@ -43,7 +43,7 @@ export const askReadIndex = (store: StoreState, peer: Peer): void => {
   if (reads.waiting.length === 0) return
   // The writes that arrived before these reads have been proposed by now.
   const atLeast = reads.isAfterWrites ? raft.lastIndex : 0
-  if (mayRead(store, peer, "leaseIndex", reads.waitingTs) === "serve") {
+  if (mayRead(store, peer, "leaseIndex", reads.waitingTs, reads.waitingClock) === "serve") {
     reads.onLeaseIndex(Math.max(raft.commit, atLeast))
     return
   }

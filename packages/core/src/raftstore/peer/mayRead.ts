@@ -2,6 +2,7 @@
  * Decides whether a peer may answer a read from its rows. Every read path asks `mayRead`, in the same synchronous step
  * in which it reads. `checkRead` (requestChecks.ts) then checks the request against the peer's region.
  */
+import type { kvrpcpb } from "@reefkv/wire"
 import type { LifeState } from "../state/Lifecycle.ts"
 import type { Peer } from "../state/Peer.ts"
 import type { StoreState } from "../state/StoreState.ts"
@@ -35,16 +36,28 @@ const verdicts: Readonly<Record<LifeState | "resizing", Readonly<Record<ReadKind
   destroyed:     { local: "refuse", lease: "refuse",    leaseIndex: "refuse",    index: "refuse" }
 }
 
-/** `ts` is the timestamp of a transactional request, which a lease must cover: see LeaseClock.ts. */
-export const mayRead = (store: StoreState, peer: Peer, kind: ReadKind, ts?: bigint): ReadVerdict => {
+/** A lease must cover `ts`, the timestamp of a transactional request (LeaseClock.ts), and `reading` (ClientClocks.ts). */
+export const mayRead = (
+  store: StoreState,
+  peer: Peer,
+  kind: ReadKind,
+  ts?: bigint,
+  reading?: kvrpcpb.ClockReading
+): ReadVerdict => {
   const { state } = peer.life
   const isResizing = state === "running" && peer.rangeChanges.hasUnapplied(peer.appliedIndex, peer.raft.commit)
   const verdict = verdicts[isResizing ? "resizing" : state][kind]
   if (verdict !== "if leased") return verdict
-  return isLeased(store, peer, kind, ts) ? "serve" : "wait"
+  return isLeased(store, peer, kind, ts, reading) ? "serve" : "wait"
 }
 
-const isLeased = (store: StoreState, peer: Peer, kind: ReadKind, ts: bigint | undefined): boolean => {
+const isLeased = (
+  store: StoreState,
+  peer: Peer,
+  kind: ReadKind,
+  ts: bigint | undefined,
+  reading: kvrpcpb.ClockReading | undefined
+): boolean => {
   const { leaseClock } = store
   const { leaseMs } = store.config
   // A follower can apply an entry before its leader does. A client that has read the new value on the follower must
@@ -56,5 +69,10 @@ const isLeased = (store: StoreState, peer: Peer, kind: ReadKind, ts: bigint | un
   if (peer.region.peers.length === 1) return peer.hasLease(leaseClock.atLeast(monotonicMs), leaseMs)
   const unseenMs = leaseMs === 0 ? 0 : leaseClock.unseenMs(ts, monotonicMs)
   const nowMs = kind === "lease" ? leaseClock.read(monotonicMs) : leaseClock.atLeast(monotonicMs)
-  return peer.hasLease(nowMs + unseenMs, leaseMs)
+  if (reading === undefined) return peer.hasLease(nowMs + unseenMs, leaseMs)
+  // Queued reads come from several clients, and most are queued because the lease did not cover their readings.
+  if (kind === "leaseIndex" || leaseMs === 0) return false
+  const basisMs = peer.raft.leaseBasis() ?? Number.NEGATIVE_INFINITY
+  const missedMs = store.clientClocks.unseenMs(reading, basisMs, nowMs, monotonicMs)
+  return peer.hasLease(nowMs + Math.max(unseenMs, missedMs), leaseMs)
 }

@@ -13,6 +13,8 @@
  * read is judged as if it came later by as much as its timestamp is above that bound. No tolerance applies, so short
  * pauses add up. Only the scheduler's own answers move the bound, because a request's timestamp can be in the future.
  * The argument assumes that the scheduler's time does not fall behind the real time after such an answer.
+ *
+ * Raw reads have no timestamp, and bring a reading of their client's clock instead (ClientClocks.ts).
  */
 import { physicalMsOf, TIMESTAMP_MAX } from "@reefkv/wire"
 import type { Clock } from "effect"

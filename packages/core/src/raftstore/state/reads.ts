@@ -9,7 +9,7 @@
  * the leader. Each read is answered exactly once: with the data, or with an error if its deadline passed, if region, epoch or
  * leader changed, or if the peer was destroyed.
  */
-import { type PeerId, TIMESTAMP_MAX } from "@reefkv/wire"
+import { type kvrpcpb, type PeerId, TIMESTAMP_MAX } from "@reefkv/wire"
 import type { RegionError } from "../contract/RegionError.ts"
 import type { Answer, ReadDone, ReadRequest } from "../contract/Router.ts"
 import type { AnswerBox } from "./proposals.ts"
@@ -72,6 +72,11 @@ export class ReadQueue {
       else if (request.readTs !== undefined && request.readTs > highest) highest = request.readTs
     }
     return highest === 0n && wantsNewest ? TIMESTAMP_MAX : highest
+  }
+
+  /** The clock reading of any waiting read that has one. */
+  get waitingClock(): kvrpcpb.ClockReading | undefined {
+    return this.waiting.find(({ request }) => request.header.clockReading !== undefined)?.request.header.clockReading
   }
 
   /** True if the timestamp of a waiting read might not come from the scheduler. */

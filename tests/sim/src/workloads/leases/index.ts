@@ -22,7 +22,7 @@ interface Shape {
 }
 
 const never = 2 ** 40
-/** The share of the runs without leases. Only these check raw reads after pauses that stop both clocks. */
+/** The share of the runs without leases. Only these keep the checkers on during pauses that stop both clocks. */
 const withoutLeases = 0.1
 
 const draw = (seed: number, { faultEveryMs, members, stores, voters }: Shape): RunOptions => {
@@ -110,6 +110,17 @@ const ofRegions: Weights = {
   stallLink: 3,
   stallSnapshots: 2
 }
+const ofPauses: Weights = { freeze: 30, stepClock: 1, transfer: 1, kill: 0.5 }
+
+const drawForPauses = (seed: number): RunOptions => ({
+  ...draw(seed, { stores: 3, voters: 3, members: [0], faultEveryMs: [300, 600] }),
+  // A paused leader does keep its lease for reads that have neither a timestamp nor a clock reading.
+  checksLeases: false,
+  storeKinds: ["separate", "separate", "separate"],
+  apiVersion: "V1",
+  clients: 8,
+  thinkMs: 300
+})
 
 const workload = (name: string, what: string, shape: Shape, playing: Workload["play"]): Workload => ({
   name: `leases/${name}`,
@@ -146,25 +157,30 @@ export const leaseWorkloads: ReadonlyArray<Workload> = [
   {
     name: "leases/transactions",
     what: "increments that must not be lost while a hypervisor stops both clocks of stores",
-    options: (seed) => ({
-      ...draw(seed, { stores: 3, voters: 3, members: [0], faultEveryMs: [300, 600] }),
-      // A paused leader does keep its lease for reads without a timestamp.
-      checksLeases: false,
-      storeKinds: ["separate", "separate", "separate"],
-      apiVersion: "V1",
-      clients: 8,
-      thinkMs: 300
-    }),
+    options: drawForPauses,
     play: (run) => {
       run.start()
       const counters = new Counters(run)
-      const stopStirring = beginStirring(run, { freeze: 30, stepClock: 1, transfer: 1, kill: 0.5 }, "stores")
+      const stopStirring = beginStirring(run, ofPauses, "stores")
       const { stop } = beginTrouble(run, { acting: (i) => counters.client(`c${i}`) })
       run.forMs(run.options.troubleMs)
       stopStirring()
       stop()
       run.nemesis.calm()
       run.until("all transactions end", () => (counters.running > 0 ? "some still run" : undefined))
+    }
+  },
+  {
+    name: "leases/raw-reads",
+    what: "raw reads that must not return old values while a hypervisor stops both clocks of stores",
+    options: (seed) => ({ ...drawForPauses(seed), keys: 2 }),
+    play: (run) => {
+      run.start()
+      const stopStirring = beginStirring(run, ofPauses, "stores")
+      const { stop } = beginTrouble(run, { acting: (i) => rawClient(run, `c${i}`, false) })
+      run.forMs(run.options.troubleMs)
+      stopStirring()
+      stop()
     }
   }
 ]

@@ -15,6 +15,7 @@ export interface CalmChange {
   readonly storeRecords?: RunOptions["storeRecords"]
   /** The kinds of the stores. By default they are drawn from the seed. */
   readonly storeKinds?: RunOptions["storeKinds"]
+  readonly apiVersion?: RunOptions["apiVersion"]
   readonly keys?: number
   readonly thinkMs?: number
   readonly swaps?: boolean
@@ -46,6 +47,7 @@ export const calmOptions = (seed: number, change: CalmChange = {}): RunOptions =
     stores: change.stores ?? 3,
     ...(change.storeRecords && { storeRecords: change.storeRecords }),
     storeKinds: change.storeKinds ?? drawStoreKinds(seed),
+    ...(change.apiVersion && { apiVersion: change.apiVersion }),
     checksLeases: change.checksLeases ?? false,
     clients: 0,
     keys: change.keys ?? 3,

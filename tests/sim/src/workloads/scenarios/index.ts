@@ -18,7 +18,9 @@ import { clocks } from "./leases/clocks.ts"
 import { lifecycle } from "./leases/lifecycle.ts"
 import { oldTimestamps } from "./leases/oldTimestamps.ts"
 import { promises } from "./leases/promises.ts"
+import { rawReads } from "./leases/rawReads.ts"
 import { timestamps } from "./leases/timestamps.ts"
+import { listedRawWrites } from "./listedRawWrites.ts"
 import { confChanges } from "./membership/confChanges.ts"
 import { growth } from "./membership/growth.ts"
 import { membership } from "./membership/laggingPeers.ts"
@@ -146,6 +148,8 @@ const files = [
   lifecycle,
   clocks,
   timestamps,
+  rawReads,
+  listedRawWrites,
   oldTimestamps,
   slowDisks
 ]

@@ -21,7 +21,7 @@ const readsAhead = (s: Steps, store: SimStore, aheadMs: number): boolean => {
   return store.running?.router.readNow(bytesOf("k"), ts) !== undefined
 }
 
-const separate = {
+export const separate = {
   ...production,
   checksLeases: false,
   storeKinds: ["separate", "separate", "separate"]
