@@ -4,12 +4,26 @@
  */
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec"
 
+interface SourceMap {
+  readonly mappings: string
+  readonly sources: ReadonlyArray<string>
+}
+
 /** The place of the build means nothing where the package is installed. */
 const inWorkspace = (path: string): string =>
   path.replaceAll("\\", "/").replace(/^.*\/(?=node_modules\/|packages\/[^/]+\/(src|scripts)\/)/, "")
 
 const isWrittenHere = (path: string): boolean =>
   inWorkspace(path).startsWith("packages/") && !inWorkspace(path).includes("/generated/")
+
+/** Returns a test of whether a position of `code` is in a line that the small map leaves out. `text` is the full map. */
+export const libraryTestOf = (text: string, code: string): ((position: number) => boolean) => {
+  const map: SourceMap = JSON.parse(text)
+  const isLibrary = map.sources.map((path) => !isWrittenHere(path))
+  const lines = decode(map.mappings)
+  const starts = [0, ...Array.from(code.matchAll(/\n/g), ({ index }) => index + 1)]
+  return (position) => isLibrary[lines[starts.findLastIndex((start) => start <= position)]?.[0]?.[1] ?? -1] === true
+}
 
 /** Closing brackets, and properties with a number or a plain text, cannot throw. So no stack trace points at them. */
 const cannotThrow = /^([\w$]+:([\d!.e]+\b|"[^"\\]*")|[\s)\]},;])*$/
@@ -25,7 +39,7 @@ const startsOfLines = (segments: ReadonlyArray<SourceMapSegment>, code: string):
 
 /** `text` is the map of `code`. */
 export const byLines = (text: string, code: string): string => {
-  const map: { readonly mappings: string; readonly sources: ReadonlyArray<string> } = JSON.parse(text)
+  const map: SourceMap = JSON.parse(text)
   const paths = map.sources.map((path) => (isWrittenHere(path) ? inWorkspace(path) : undefined))
   const codeLines = code.split("\n")
   // The code of many sources has moved to other modules, so the map lists only those that it uses.

@@ -45,5 +45,7 @@ export const writeManual = (target: string): void => {
     const to = join(target, placeOf(file))
     cpSync(join(workspace, file), to)
     if (file.endsWith(".md") || file === "llms.txt") writeFileSync(to, withLinksTo(files, file))
+    // Only Grafana reads its dashboard, almost half of which is indentation.
+    if (file.endsWith("/grafana.json")) writeFileSync(to, JSON.stringify(JSON.parse(readFileSync(to, "utf8"))))
   }
 }

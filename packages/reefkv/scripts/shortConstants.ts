@@ -1,13 +1,13 @@
 /**
  * Gives short names to the top-level constants of a module that are neither functions nor classes, and so never appear
- * in a stack trace:
+ * in a stack trace. The functions of libraries and generated codecs get them too, as they have no source map either:
  *
  *    var defaultOptions = {};  ─▶  var _a             = {};  and  define: { defaultOptions: "_a" }
  *
  * Only the declaration and the local side of an export are renamed here. The uses then look like global names, and esbuild
  * replaces them. Blanks keep all positions in place, so the source map stays valid.
  */
-import type { AnyNode, Program } from "acorn"
+import type { AnyNode, Pattern, Program } from "acorn"
 import { type Edit, editCode } from "./compileHints.ts"
 import { lettersOf } from "./shortImports.ts"
 import { topLevelOf } from "./topLevel.ts"
@@ -31,8 +31,23 @@ const holderOfFunction = (statement: AnyNode): ReadonlyArray<string> => {
   return isMember && left.object.type === "Identifier" ? [left.object.name] : []
 }
 
+/** The top-level names that may be shortened, by the kind of their declarations. */
+const candidatesIn = (program: Program, isOfLibrary: (position: number) => boolean): ReadonlyArray<Pattern> =>
+  program.body.flatMap((one): ReadonlyArray<Pattern> => {
+    if (one.type === "FunctionDeclaration") return isOfLibrary(one.start) ? [one.id] : []
+    if (one.type !== "VariableDeclaration") return []
+    return one.declarations.flatMap(({ id, init }) => {
+      const type = init?.type ?? ""
+      return plainValue.test(type) || (type.endsWith("FunctionExpression") && isOfLibrary(id.start)) ? id : []
+    })
+  })
+
 /** `code` has the positions of `program`, but a declaration may have been replaced by blanks. */
-export const shortConstants = (code: string, program: Program): ShortConstants => {
+export const shortConstants = (
+  code: string,
+  program: Program,
+  isOfLibrary: (position: number) => boolean
+): ShortConstants => {
   const { statements } = topLevelOf(code, program)
   const specifiers = program.body.flatMap((one) => (one.type === "ExportNamedDeclaration" ? one.specifiers : []))
   const exports = Map.groupBy(specifiers, ({ local }) => code.slice(local.start, local.end))
@@ -48,10 +63,8 @@ export const shortConstants = (code: string, program: Program): ShortConstants =
   const constants: Record<string, string> = {}
   const edits: Array<Edit> = []
   let next = 0
-  for (const { id, init } of program.body.flatMap((one) =>
-    one.type === "VariableDeclaration" ? one.declarations : []
-  )) {
-    if (id.type !== "Identifier" || !plainValue.test(init?.type ?? "")) continue
+  for (const id of candidatesIn(program, isOfLibrary)) {
+    if (id.type !== "Identifier") continue
     const { end, name, start } = id
     if (kept.has(name) || helperName.test(name) || declarations.get(name)?.length !== 1) continue
     const exportsOfName = exports.get(name) ?? []

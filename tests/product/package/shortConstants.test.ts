@@ -3,7 +3,8 @@ import { transformSync } from "esbuild"
 import { shortConstants } from "../../../packages/reefkv/scripts/shortConstants.ts"
 import { programOf } from "../../../packages/reefkv/scripts/topLevel.ts"
 
-const shortened = (code: string) => shortConstants(code, programOf(code))
+const shortened = (code: string, isOfLibrary = (_: number) => false) =>
+  shortConstants(code, programOf(code), isOfLibrary)
 
 test("a module computes the same with short names, and its positions stay", () => {
   const code = `var options = { size: 2 };
@@ -43,4 +44,10 @@ test("a constant that is exported with `as` gets a short name, and its exports k
 test("a table keeps its name if a stack trace shows it for an assigned function", () => {
   const code = "var decoders = [];\ndecoders[0] = () => 1;"
   expect(shortened(code)).toEqual({ code, constants: {} })
+})
+
+test("the functions of a library get short names, and its classes keep theirs", () => {
+  const code = "var ours = () => 1;\nfunction plain() {}\nvar arrow = () => 1;\nclass Named {}\nvar Other = class {};"
+  const isOfLibrary = (position: number) => position >= code.indexOf("function")
+  expect(shortened(code, isOfLibrary).constants).toEqual({ plain: "_a", arrow: "_b" })
 })
