@@ -2,7 +2,18 @@
 import { expect, test } from "bun:test"
 import { restoreIfEmpty, verifyArchive } from "@reefkv/backup"
 import { Effect, Fiber } from "effect"
-import { gated, inWorld, keysAt, namesIn, openStore, problemOf, startWriter, until, viewOf } from "../writerWorld.ts"
+import {
+  closeArchive,
+  gated,
+  inWorld,
+  keysAt,
+  namesIn,
+  openStore,
+  problemOf,
+  startWriter,
+  until,
+  viewOf
+} from "../writerWorld.ts"
 
 const stuckAt = Effect.fnUntraced(function* ({ archive, store }, file: string) {
   const slow = gated(viewOf(archive), (name) => name.endsWith(file))
@@ -13,13 +24,15 @@ const stuckAt = Effect.fnUntraced(function* ({ archive, store }, file: string) {
 })
 
 test(
-  "a new database waits for the first base of a living writer, and restores it",
+  "a new database waits for the first base of a living writer, and restores it after its close",
   inWorld(function* (world) {
-    const { latch } = yield* stuckAt(world, "manifest.json")
+    const { flush, latch } = yield* stuckAt(world, "manifest.json")
     const next = yield* openStore()
     const restore = yield* Effect.forkChild(restoreIfEmpty(next.endpoint, world.archive))
     yield* Effect.andThen(Effect.sleep(5_000), latch.open)
-    yield* Fiber.join(restore)
+    expect(yield* Effect.flip(Fiber.join(restore))).toMatchObject({ code: "archive-in-use" })
+    yield* Effect.andThen(flush, closeArchive(world.archive))
+    yield* restoreIfEmpty(next.endpoint, world.archive)
     expect(yield* next.all).toEqual({ a: "1" })
   })
 )

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { connect, open } from "../../../packages/reefkv/src/index.ts"
 import { huntTest } from "../../../scripts/sample.ts"
 import { startMs, virtualStore } from "../virtualStore.ts"
-import { dayMs, openStore, startWriter, until } from "../writerWorld.ts"
+import { closeArchive, dayMs, openStore, startWriter, until } from "../writerWorld.ts"
 import { following, rowsIn } from "./archiveChecks.ts"
 import { makePrograms } from "./programs.ts"
 import { order } from "./shop.ts"
@@ -33,6 +33,7 @@ const writeHistory = async (to) => {
         yield* writer.flush
         yield* writer.close
       }
+      yield* closeArchive(memory)
     })
     await time.run(Effect.scoped(story))
   }

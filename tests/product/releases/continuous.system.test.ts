@@ -2,6 +2,8 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { declareDead, openLocation } from "@reefkv/backup"
+import { Effect } from "effect"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { sampleOf } from "../../../scripts/sample.ts"
 import { useVirtualTime } from "../virtualTime.ts"
@@ -34,11 +36,18 @@ test.each(cases)("%s goes on from the directory %s, and restores old and new tim
   using files = await unpack(archive)
   const to = join(files.directory, "archive")
   const events: Array<string> = []
-  {
-    await using db = await reefkv.open(join(files.directory, name), {
+  const open = () =>
+    reefkv.open(join(files.directory, name), {
       backup: { to, keep: "36500d", restoreIfEmpty: name === "fresh", ...secrets },
       onEvent: ({ type }) => events.push(type)
     })
+  // These releases did not record their close.
+  if (name === "fresh") {
+    const [, id] = /--database ([\d-]+)/.exec((await open().catch((error) => error)).message)
+    await Effect.runPromise(Effect.flatMap(openLocation(to, secrets), (found) => declareDead(found, id)))
+  }
+  {
+    await using db = await open()
     await expectOrders(db, orders.slice(1))
     const reminders = db.in(defined.reminders)
     expect((await reminders.repeating()).map(({ name }) => name)).toEqual(["morning"])

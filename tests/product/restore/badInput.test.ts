@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { logName, makeMemoryArchive, readTimeline, restoreAt, restoreIfEmpty, verifyArchive } from "@reefkv/backup"
 import { Deferred, Effect } from "effect"
-import { inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
+import { closeArchive, inWorld, moment, openStore, startWriter } from "../writerWorld.ts"
 
 /** A restore keeps no copies of a folder's objects, so a test can stop it at its second read of the log. */
 const folderName = "/archive"
@@ -17,7 +17,7 @@ const fill = Effect.fnUntraced(function* (store, archive) {
     times.push(yield* moment)
     yield* writer.flush
   }
-  yield* writer.close
+  yield* Effect.andThen(writer.close, closeArchive(archive))
   return times
 })
 

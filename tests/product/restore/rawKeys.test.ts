@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { ArchiveError, readTimeline, restoreAt, restoreDirectoryIfEmpty, restoreIfEmpty } from "@reefkv/backup"
 import { Effect } from "effect"
-import { dayMs, inWorld, openStore, startWriter, viewOf } from "../writerWorld.ts"
+import { closeArchive, dayMs, inWorld, openStore, startWriter, viewOf } from "../writerWorld.ts"
 import { without } from "./twoBases.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-raw-"))
@@ -28,11 +28,12 @@ const twoStates = Effect.fnUntraced(function* ({ archive, skip, store }) {
   yield* store.write({ c: "1" })
   yield* writer.flush
   const before = without(archive, () => false)
+  yield* closeArchive(before)
   yield* store.raw.put("changed", "new")
   yield* store.raw.delete("deleted")
   yield* skip(2 * dayMs)
   yield* writer.flush
-  yield* writer.close
+  yield* Effect.andThen(writer.close, closeArchive(archive))
   const { bases } = yield* readTimeline(archive)
   expect(bases).toHaveLength(2)
   return { before, after: viewOf(archive), bases, all: yield* store.all }
@@ -92,12 +93,13 @@ test(
       yield* store.write({ [key]: "1".repeat(2_000) })
       yield* writer.flush
     }
+    yield* closeArchive(archive)
     const target = yield* openStore()
     const endpoint = { ...target.endpoint, data: { ...target.endpoint.data, form: { apiVersion: "V1" } } }
     yield* interrupted(archive, (failing, options) => restoreIfEmpty(endpoint, failing, options))
     yield* target.raw.put("deleted", "a row of a transaction")
     yield* skip(2 * dayMs)
-    yield* writer.flush
+    yield* Effect.andThen(writer.flush, closeArchive(archive))
     const { baseTimestamp, rawTimestamp } = yield* restoreIfEmpty(endpoint, archive)
     expect(rawTimestamp).toBeGreaterThan(baseTimestamp)
     expect(yield* rawKeysOf(target)).toEqual([undefined, "a row of a transaction"])

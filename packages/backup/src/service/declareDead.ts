@@ -6,10 +6,10 @@ import { BackupError } from "../common/BackupError.ts"
 import { dateOf } from "../log/calendar.ts"
 import { findLastNumber } from "../log/readLog.ts"
 import { timeText } from "../log/Timeline.ts"
+import { recordClose } from "../ownership/closeRecord.ts"
+import { databaseIdOf, readState } from "../ownership/states.ts"
 import { requireLog } from "../replay/chooseSource.ts"
 import { toBackupError } from "../replay/Source.ts"
-import { recordClose } from "./closeRecord.ts"
-import { databaseIdOf, readState } from "./states.ts"
 
 /**
  * `id` comes from the refusal of a newcomer. Fails unless it still names the end of the log. No error names the present
