@@ -17,7 +17,8 @@ export interface BackupOptions extends ArchiveAccess {
   readonly interval?: Duration | undefined
   /**
    * If the database is empty, `open` first restores the newest state of the archive. It rejects if the archive cannot
-   * be read. If several embedded databases have this option and one archive, only one of them accepts writes at a time.
+   * be read, or if a cluster or a database without this option has not closed it.
+   * If several embedded databases have this option and one archive, only one of them accepts writes at a time.
    * The others wait until it has closed, and its writes stop 6 s into an outage of the archive. With a volume, leave
    * this option out. A new database then refuses to open beside an archive that has data.
    */
