@@ -1,7 +1,7 @@
 /** Opens the data of the cluster at `--pd` or of the directory at `--data`. */
 
 import type { BackupEndpoint } from "@reefkv/backup"
-import { connectData } from "@reefkv/backup"
+import { connectData, passingRefusal } from "@reefkv/backup"
 import { Effect, Option } from "effect"
 import { refuseHalfRestored } from "./client.ts"
 import { openDirectory } from "./directory.ts"
@@ -54,4 +54,10 @@ export const openData = Effect.fnUntraced(function* (options: Options = {}) {
   if (Option.isNone(data)) return yield* connectData(yield* clusterAddress)
   const clients = yield* Effect.tap(openDirectory(data.value, options), refuseHalfRestored)
   return (yield* (yield* backups).embeddedEndpoint(clients, clients.embedded)).data
+})
+
+/** Runs a command that only reads. It also works on a cluster that refuses its clients because of its archive. */
+export const evenIfRefused = Effect.fnUntraced(function* <A, E, R>(read: Effect.Effect<A, E, R>) {
+  const { data, pd } = yield* root
+  return yield* Option.isSome(data) ? read : passingRefusal(addressesIn(pd), read)
 })

@@ -3,7 +3,7 @@
  * `reefkv`.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import { codeOf, type KvErrorReason } from "@reefkv/database"
+import { codeOf, KvError, type KvErrorReason } from "@reefkv/database"
 import { withFinalAdvice } from "@reefkv/engine"
 import {
   BackupSecrets,
@@ -15,6 +15,7 @@ import {
   type Watch,
   watchReplication
 } from "@reefkv/node"
+import { clusterRefusalIn } from "@reefkv/wire"
 import { Cause, Effect, Exit, Predicate, References } from "effect"
 import { dashboardFiles } from "./cli/dashboardFiles.ts"
 import { withFunction } from "./cluster/credentialCalls.ts"
@@ -68,14 +69,21 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
     yield* watchReplication(values, node.address, send)
     const report = Effect.gen(function* () {
       for (let asks = 0, isServing = false; ; asks++) {
-        const { failure, lacks, serves, waitsFor: ofCluster } = yield* status
+        const { failure: ofRestore, lacks, ...cluster } = yield* status
+        const withheld = node.store.whyWithheld()
+        const refusal = clusterRefusalIn(withheld ?? "")
+        const failure = refusal === undefined ? ofRestore : withheld
+        const serves = cluster.serves && withheld === undefined
         if (failure !== undefined && !isServing) {
           // Delay the failure, because the other nodes must learn its cause too, and this node may be their leader.
-          return yield* Effect.delay(Effect.fail({ reason: "refused", message: failure }), 4 * explainEveryMs)
+          return yield* Effect.delay(
+            Effect.fail(new KvError({ reason: "refused", message: failure, ...refusal })),
+            4 * explainEveryMs
+          )
         }
         if (serves && !isServing) send({ type: "serves", endpoints: node.endpoints })
         isServing ||= serves
-        const waitsFor = ofCluster ?? (yield* node.whyBehind)
+        const waitsFor = cluster.waitsFor ?? withheld ?? (yield* node.whyBehind)
         if (waitsFor === undefined) return send({ type: "replicated", lacks })
         send({ type: "waits", reason: waitsFor })
         yield* Effect.sleep(asks < quickAsks ? askEveryMs : explainEveryMs)

@@ -15,6 +15,7 @@ import { type DashboardOptions, isDashboardPath, makeDashboard } from "./dashboa
 import { isForeign, proxyAdvice } from "./dashboard/guard.ts"
 import { eventsRoute } from "./events/eventsRoute.ts"
 import { makeProcessEvents, type ProcessEvents } from "./events/ProcessEvent.ts"
+import { ClientGate } from "./pd/ClientGate.ts"
 import { backupRoutes, type FlushBackup, type LeaderBackup } from "./pd/http/backupRoutes.ts"
 import { makeExpiryMetrics } from "./pd/http/expiryMetrics.ts"
 import { pdRoutes } from "./pd/http/pdRoutes.ts"
@@ -129,7 +130,9 @@ export const makePdHandlers = Effect.fnUntraced(function* (
   })
   const scrapes = [yield* makeQueueMetrics(dashboard.queues), yield* makeExpiryMetrics(dashboard.expired)]
   const storedMetrics = Effect.map(Effect.all(scrapes, { concurrency: scrapes.length }), (all) => all.flat())
-  const routes = pdRoutes({ scheduler, portCounters: () => port()?.counters, counts, startSeconds, tls, storedMetrics })
+  const gate = yield* ClientGate
+  const monitoring = { portCounters: () => port()?.counters, whyUnready: () => gate.whyUnready?.(), storedMetrics }
+  const routes = pdRoutes({ scheduler, counts, startSeconds, tls, ...monitoring })
   const pd = routesHandler([...routes, ...backupRoutes(scheduler, backup), eventsRoute(events)])
   const http: HttpHandler = (request) => {
     if (isDashboardPath(request.path)) return dashboard.http(request)

@@ -2,7 +2,7 @@
  * What a store does for a client's request besides running it. Each step concerns only some requests, and has its own
  * file. The store's own requests go to the Runner directly.
  */
-import { RESOLVER_SOURCE, services } from "@reefkv/wire"
+import { RESOLVER_SOURCE, regionError, services } from "@reefkv/wire"
 import type { ClientCall, Done, RunOptions } from "./command/ClientCall.ts"
 import type { Command, CommandRequest } from "./command/Command.ts"
 import { keyFilterOf } from "./command/keyFilter.ts"
@@ -73,6 +73,17 @@ export class ClientCalls {
     answer: Done<Response>
   ): void {
     const { command, deadlineMs, options, request } = call
+    const { context } = request
+    if (
+      this.writeStop.isWithheld &&
+      context?.regionId &&
+      !context.passesGate &&
+      context.requestSource !== RESOLVER_SOURCE
+    ) {
+      // After this error, every client asks the scheduler, which gives the reason.
+      answer(command.regionError(regionError.regionNotFound(context.regionId)))
+      return
+    }
     let done = this.writeStop.admit(command.method, answer)
     if (done === undefined) {
       answer(command.regionError(writesStopped))

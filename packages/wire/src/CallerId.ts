@@ -3,8 +3,8 @@ import { Context } from "effect"
 import { OWN_CALLER_ID } from "./roundedRegion.ts"
 
 /**
- * The caller id of the client that restores a new cluster. The scheduler serves this client while all other clients
- * must wait.
+ * The caller id of a client that checks, restores or backs up a cluster that does not serve yet. The scheduler and the
+ * stores serve this client while all other clients are kept out.
  */
 export const RESTORE_CALLER_ID = "reefkv-restore"
 

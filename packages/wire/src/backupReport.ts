@@ -34,6 +34,8 @@ export interface BackupReport {
   readonly problem?: string | undefined
   /** Set if the backup works, but the archive's server is unsafe. */
   readonly warning?: string | undefined
+  /** True if the cluster has not served since its start, because it is new or its archive conflicts with it. */
+  readonly is_withheld?: boolean | undefined
   /** True if the writer has sent everything, and the database's directory was closed. */
   readonly is_complete?: boolean | undefined
   /** When the report was made, in Unix milliseconds by the clock of the process that keeps the report. */
@@ -63,7 +65,7 @@ const isId = (value: unknown): value is string => typeof value === "string" && /
 export const parseBackupReport = (value: unknown): BackupReport | undefined => {
   const { interval_ms, is_complete, lag_ms, problem, reported_ms, restorable, source, state, to, warning, writer } =
     fieldsOf(value)
-  const { keyspace, log, place, unshared_with } = fieldsOf(value)
+  const { is_withheld, keyspace, log, place, unshared_with } = fieldsOf(value)
   const known = states.find((one) => one === state)
   if (known === undefined || (source !== "option" && source !== "follow")) return undefined
   if (typeof to !== "string" || to === "" || to.length > textLengthMax || typeof writer !== "string") return undefined
@@ -86,6 +88,7 @@ export const parseBackupReport = (value: unknown): BackupReport | undefined => {
     restorable: intervals,
     ...(typeof problem === "string" && { problem: problem.slice(0, textLengthMax) }),
     ...(typeof warning === "string" && { warning: warning.slice(0, textLengthMax) }),
+    ...(is_withheld === true && { is_withheld }),
     ...(is_complete === true && { is_complete }),
     reported_ms
   }
@@ -156,6 +159,7 @@ export const hasNewState = (last: BackupReport | undefined, next: BackupReport):
   last.log !== next.log ||
   last.keyspace !== next.keyspace ||
   last.writer !== next.writer ||
+  last.is_withheld !== next.is_withheld ||
   last.is_complete !== next.is_complete ||
   last.restorable.length !== next.restorable.length
 
@@ -217,6 +221,9 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
     return problem === undefined
       ? begins(text, "Wait for the restore before you use the data.")
       : stands(`the ${place} cannot be restored from ${to}${because}`, "Remove the cause. The restore is retried.")
+  }
+  if (report.is_withheld === true && state === "failing") {
+    return stands(`the cluster does not serve${because}`, "The check of the archive is repeated.")
   }
   const behind = restorable.length === 0 ? "has nothing to restore" : `is ${lagText(lag_ms)} behind`
   const text = `the backup to ${to} is stalled, and ${behind}${because}`

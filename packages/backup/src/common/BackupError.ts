@@ -12,7 +12,9 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
    * version, belongs to another backup, or was never written. The codes `archive-in-use` (ownership/states.ts) and
    * `behind-archive` (service/checkStart.ts) concern no object: they refuse the start of a database.
    */
-  code: Schema.optional(Schema.Literals(["damaged", "wrong-key", "unusable", "archive-in-use", "behind-archive"])),
+  code: Schema.optional(
+    Schema.Literals(["damaged", "wrong-key", "unusable", "archive-in-use", "behind-archive", "half-restored"])
+  ),
   /** The code of a failed operation on a local file, such as `ENOENT`. */
   errno: Schema.optional(Schema.String)
 }) {}

@@ -181,11 +181,14 @@ const inTime = <A, E>(work: Effect.Effect<A, E>): Effect.Effect<Option.Option<A>
  *
  * `reports` are the status reports that the database has kept from before this start. Release 0.14 does not write the
  * record `served`, so only they show that it has served while its backup failed.
+ *
+ * With `needsAnswer`, the check fails as `unavailable` if the archive cannot be read in time.
  */
 export const checkStart = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
-  reports: ReadonlyArray<BackupReport> = []
+  reports: ReadonlyArray<BackupReport> = [],
+  { needsAnswer = false } = {}
 ): Effect.fn.Return<Start, BackupError | KvError> {
   const parts = { archive, endpoint }
   // A half-restored database serves nothing, and must open so that its restore can continue.
@@ -197,13 +200,15 @@ export const checkStart = Effect.fnUntraced(function* (
   const report = reports.find(
     ({ problem, source, to }) => source === "option" && to === archive.name && !problem?.includes(refusalText)
   )
+  const unanswered = (message: string): Finding =>
+    needsAnswer ? new BackupError({ message, reason: "unavailable" }) : "unconfirmed"
   const onFailure = Effect.fnUntraced(function* (error: WriterError): Effect.fn.Return<Finding, KvError> {
     if (error._tag === "KvError") return yield* error
     // An archive with another key has data, which a database without any marks cannot have written.
     const isForeign = error._tag !== "Fenced" && codeOf(error) === "wrong-key" && report === undefined
-    return isForeign && !(yield* hasMarks(endpoint)) ? neverUsed(parts) : "unconfirmed"
+    return isForeign && !(yield* hasMarks(endpoint)) ? neverUsed(parts) : unanswered(error.message)
   })
   const found = yield* inTime(Effect.catch(askArchive(parts, report), onFailure))
-  if (Option.isNone(found)) return "unconfirmed"
-  return typeof found.value === "string" ? found.value : yield* found.value
+  const finding = Option.getOrElse(found, () => unanswered(`${archive.name} does not answer`))
+  return typeof finding === "string" ? finding : yield* finding
 })

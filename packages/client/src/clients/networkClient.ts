@@ -1,8 +1,7 @@
 /** The clients for a cluster on the network: finds the scheduler, loads the keyspace, and connects to the stores. */
 
 import { makeTls, makeTokenSource, Security, tokenFlagNeedsTls, tokenOptionNeedsTls } from "@reefkv/rpc"
-import type { ApiVersion } from "@reefkv/wire"
-import { shown, shownType } from "@reefkv/wire"
+import { type ApiVersion, CallerId, RESTORE_CALLER_ID, shown, shownType } from "@reefkv/wire"
 import { Clock, Effect, Scope } from "effect"
 import { invalidArgument, KvError } from "../contract/KvError.ts"
 import { guardedListener } from "../contract/listeners.ts"
@@ -187,6 +186,7 @@ const connect = Effect.fnUntraced(function* (
   }).pipe(inOwnScope)
   const servers = yield* askServers(pd, keepsProcess)
   const form = yield* keyForm(pd, servers, options, connectTimeoutMs, keepsProcess)
+  if ((yield* CallerId) === RESTORE_CALLER_ID) Object.assign(form.context, { passesGate: true })
   // Refuses a TiKV without API V2, before any store gets a request. ReefKV's stores are already identified by then, so
   // the check costs them no extra request.
   const checkV2 = (deadlineMs: number) =>

@@ -18,6 +18,7 @@ import {
 import type { BackupAnswer, BackupRequest } from "@reefkv/wire"
 import {
   type ClusterId,
+  clusterRefusalIn,
   composeTimestamp,
   isUnknownStore,
   type Method,
@@ -241,6 +242,8 @@ export const pdClientOver = Effect.fnUntraced(function* (
 
   const afterFailedAttempt = (retries: Retries, leader: PdLeader, failure: GrpcError): Next => {
     if (isDenial(failure)) return { _tag: "RenewToken", denial: failure }
+    const refusal = clusterRefusalIn(failure.message)
+    if (refusal !== undefined) return new KvError({ reason: "refused", ...refusal, message: failure.message })
     if (!isTransient(failure)) {
       const message = `the scheduler at ${leader.channel.address} rejected ${retries.what}: ${failure.message}`
       return new KvError({ reason: "refused", code: codeOfStatus(failure), message, cause: failure })

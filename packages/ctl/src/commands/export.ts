@@ -10,7 +10,7 @@ import { Argument, Command } from "effect/cli"
 import { CtlError, onFile } from "../CtlError.ts"
 import { chosenKind, kindFlags } from "../chosenKind.ts"
 import { rangeFlags } from "../flags.ts"
-import { openData } from "../openEndpoint.ts"
+import { evenIfRefused, openData } from "../openEndpoint.ts"
 import { printJson } from "../root.ts"
 import { collectionFlags } from "../rowFiles/common.ts"
 import { exportCollection } from "../rowFiles/exportCollection.ts"
@@ -47,7 +47,7 @@ export const exportLines = Command.make(
     if (Option.isSome(prefix) && (Option.isSome(start) || Option.isSome(end))) {
       return yield* new CtlError({ message: "prefix cannot be combined with start or end", exitCode: 2 })
     }
-    const cluster = yield* openData()
+    const cluster = yield* evenIfRefused(openData())
     const data = yield* chosenKind(cluster, flags)
     const range = Option.isSome(prefix)
       ? { start: prefix.value, end: prefixEnd(prefix.value) }

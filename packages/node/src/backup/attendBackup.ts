@@ -91,13 +91,13 @@ export const attendBackup = Effect.fnUntraced(function* (
     Effect.forkScoped
   )
   const options = { timeoutMs, isWholeCluster, outlasting: outlasting ?? (yield* Scope.fork(yield* Effect.scope)) }
+  const outcomeTexts = {
+    complete: `the backup to ${archive.name} has all acknowledged writes`,
+    "handed-over": `the other nodes continue the backup to ${archive.name}`,
+    withheld: `the cluster has not served, so it has nothing to send to ${archive.name}`
+  }
   const stop = Effect.matchEffect(Effect.andThen(Fiber.interrupt(joining), stopWithBackup(cluster, address, options)), {
-    onSuccess: (outcome) =>
-      Effect.logInfo(
-        outcome === "complete"
-          ? `the backup to ${archive.name} has all acknowledged writes`
-          : `the other nodes continue the backup to ${archive.name}`
-      ),
+    onSuccess: (outcome) => Effect.logInfo(outcomeTexts[outcome]),
     onFailure: (why) => {
       const message = `the backup to ${archive.name} may lack acknowledged writes: ${why}. Keep the data directories: the backup continues when the cluster runs with backup.to`
       return Effect.die(new KvError({ reason: "refused", message }))

@@ -1,26 +1,18 @@
 /** The calls of stopWithBackup.ts over the network, with the TLS settings of `Security`. */
 import { makePdClient, type PdClient } from "@reefkv/client"
 import { confStateOf } from "@reefkv/core"
-import { makeGrpcChannel, Security } from "@reefkv/rpc"
-import { backuppb, EMPTY, type Method, metapb, pdpb, services } from "@reefkv/wire"
+import { Security } from "@reefkv/rpc"
+import { backuppb, EMPTY, metapb, pdpb, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { askLeader } from "./askLeader.ts"
+import { askLeader, askReports } from "./askLeader.ts"
+import { answerMs, call } from "./askStores.ts"
 import { loadBackups } from "./backupArchive.ts"
 import type { KnownStore, StoppingCluster } from "./stopWithBackup.ts"
 
-/** A server that does not answer within this time counts as stopped. */
-const answerMs = 1_000
 /** A store answers a note that stops writes only when its running writes have ended. */
 const drainMs = 3_000
 const schedulerMs = 2_000
 const regionsPerCall = 1_024
-
-const call = <Request, Response>(
-  address: string,
-  method: Method<Request, Response> & { readonly requestStream: false; readonly responseStream: false },
-  request: Request,
-  timeoutMs: number
-) => Effect.scoped(Effect.flatMap(makeGrpcChannel(address), (channel) => channel.unary(method, request, { timeoutMs })))
 
 /** `address` is that of this process's scheduler, and `to` the name of its archive. */
 export const connectForStop = Effect.fnUntraced(function* (address: string, to: string, flushAnswerMs: number) {
@@ -99,7 +91,19 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
       Effect.asVoid,
       Effect.mapError(({ message }) => message),
       withSecurity
-    )
+    ),
+    isWithheld: Effect.mapBoth(withSecurity(askReports([address])), {
+      onSuccess: (reports) => reports.some(({ is_withheld }) => is_withheld === true),
+      onFailure: ({ message }) => message
+    }),
+    close: (timeoutMs) =>
+      Effect.catch(
+        Effect.asVoid(withSecurity(askLeader([address], { method: "POST", path: "/backups/close", timeoutMs }))),
+        ({ message }) =>
+          Effect.logWarning(
+            `the archive ${to} has no record of this stop, so a new cluster restores it automatically only after \`reefkv ctl backup declare-dead\`: ${message}`
+          )
+      )
   }
   return cluster
 })

@@ -9,18 +9,22 @@
  * 2. If a quorum remains, the process just stops, and the next leader of the schedulers continues the backup.
  * 3. Otherwise the stores refuse new writes, and a flush lets the running transactions finish. Then the stores refuse
  *    commits too, and a second flush sends the rest.
- * 4. The process *seals* the stores. Those that run on cannot flush without a quorum, but their processes see the seal
+ * 4. The leader of the schedulers records the cluster's close in the archive (ClusterStart.ts).
+ * 5. The process *seals* the stores. Those that run on cannot flush without a quorum, but their processes see the seal
  *    when they stop, however much later (`NodeStops.ts` of @reefkv/server).
  */
 import { type confStateOf, isQuorum } from "@reefkv/core"
 import { backuppb } from "@reefkv/wire"
-import { Effect, Schedule, type Scope } from "effect"
+import { Clock, Effect, Schedule, type Scope } from "effect"
 
 const { StopStep } = backuppb
 
 /** The notes are repeated at this interval until the process has ended. It is well below `stopNoteMs`. */
 const repeatEveryMs = 1_000
 const retryMs = 100
+/** The part of the timeout that the close leaves for the seal. */
+const sealMs = 500
+const closeMsMax = 3_000
 /** Each question opens a connection to every store. With TLS, more of them would take the CPU from the upload. */
 const askForSealEveryMs = 500
 
@@ -47,6 +51,10 @@ export interface StoppingCluster {
   readonly schedulers: Effect.Effect<ReadonlyArray<{ readonly address: string; readonly answers: boolean }>, string>
   readonly note: (store: KnownStore, step: backuppb.StopStep, stopId?: number) => Effect.Effect<StoreAnswer>
   readonly flush: Effect.Effect<void, string>
+  /** True if the cluster has not served since its start, so that it has nothing to upload. */
+  readonly isWithheld: Effect.Effect<boolean, string>
+  /** Lets the leader record the close. A failure is only logged, because the archive has all writes. */
+  readonly close: (timeoutMs: number) => Effect.Effect<void>
 }
 
 export interface StopOptions {
@@ -95,7 +103,8 @@ export const stopWithBackup = Effect.fnUntraced(function* (
   cluster: StoppingCluster,
   self: string,
   { isWholeCluster, outlasting, timeoutMs }: StopOptions
-): Effect.fn.Return<"handed-over" | "complete", string> {
+): Effect.fn.Return<"handed-over" | "complete" | "withheld", string> {
+  const beganNanos = yield* Clock.monotonicTimeNanos
   let why = "the leader of the schedulers has not answered"
   let held: { readonly stores: ReadonlyArray<KnownStore>; readonly step: backuppb.StopStep } | undefined
   const hold = Effect.fnUntraced(function* (stores: ReadonlyArray<KnownStore>, step: backuppb.StopStep) {
@@ -113,20 +122,25 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     const answers = answering(yield* noteAll(cluster, alive, StopStep.Ask))
     if (!isWholeCluster && (yield* leavesQuorum(cluster, self, answers))) return "handed-over" as const
     const stopping = storesOf(yield* hold(alive, StopStep.StopNew))
-    yield* cluster.flush
+    // Ask only now, because a withheld cluster can begin to serve at any time.
+    const isWithheld = yield* cluster.isWithheld
+    const flush = isWithheld ? Effect.void : cluster.flush
+    yield* flush
     const stopped = yield* hold(stopping, StopStep.StopAll)
-    yield* cluster.flush
+    yield* flush
     const free = (yield* cluster.regions).find(({ leader }) => !stopped.some(({ store }) => store.id === leader))
-    if (free !== undefined) {
+    if (free !== undefined && !isWithheld) {
       return yield* Effect.fail(`store ${free.leader} has not stopped its writes, because it is unreachable`)
     }
+    const leftMs = timeoutMs - Number((yield* Clock.monotonicTimeNanos) - beganNanos) / 1e6
+    if (!isWithheld) yield* cluster.close(Math.max(1, Math.min(closeMsMax, leftMs - sealMs)))
     const seal = ({ answer: { stopId }, store }: Answers[number]) =>
       Effect.map(cluster.note(store, StopStep.Seal, stopId), (answer) => ({ store, answer }))
     const open = answering(yield* Effect.forEach(stopped, seal, { concurrency: "unbounded" })).find(
       (one) => !isSealed(one)
     )
     if (open !== undefined) return yield* Effect.fail(`store ${open.store.id} has taken writes again during the upload`)
-    return "complete" as const
+    return isWithheld ? ("withheld" as const) : ("complete" as const)
   })
   const attempts = attempt.pipe(
     Effect.tapError((failure) =>

@@ -60,10 +60,10 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
   const { schedulers = 1 } = options
   const outlasting = yield* Scope.fork(yield* Effect.scope)
   const endpoints = schedulers === 1 ? [yield* startScheduler(options)] : yield* startGroup(options, schedulers)
-  yield* startStore(options, endpoints.join(), 1)
+  const stores = [yield* startStore(options, endpoints.join(), 1)]
   const startRest = Effect.forEach(
     Array.from({ length: options.stores - 1 }, (_, i) => i + 2),
-    (number) => startStore(options, endpoints.join(), number),
+    (number) => Effect.map(startStore(options, endpoints.join(), number), (store) => stores.push(store)),
     { concurrency: "unbounded", discard: true }
   ).pipe(
     // Register the backup's last flush after the stores have started, so that it runs while they still serve.
@@ -73,7 +73,9 @@ export const startLocalCluster = Effect.fnUntraced(function* (options: LocalClus
       )
     )
   )
-  return { schedulerAddress: endpoints[0]!, endpoints, startRest }
+  /** Why the cluster does not serve, as during the check or the restore of its backup's archive. */
+  const whyWithheld = () => stores.map((store) => store.whyWithheld()).find((why) => why !== undefined)
+  return { schedulerAddress: endpoints[0]!, endpoints, startRest, whyWithheld }
 })
 
 /** Returns the data directory of a store. `number` counts from 1. */
@@ -161,7 +163,8 @@ const startStore = Effect.fnUntraced(function* (
   })
   const events = { listening: () => true, emit: options.onStoreEvent }
   const context = yield* Layer.build(storeProcess(values)).pipe(Effect.provideService(StoreEvents, events))
-  const { stopped, storeId } = Context.get(context, StoreServer)
+  const server = Context.get(context, StoreServer)
+  const { stopped, storeId } = server
   const report = (cause: Cause.Cause<unknown>) => {
     if (Cause.hasInterruptsOnly(cause)) return Effect.void
     const message = `store ${storeId} has stopped: ${String(Cause.squash(cause))}`
@@ -169,4 +172,5 @@ const startStore = Effect.fnUntraced(function* (
     return onStopped === undefined ? Effect.logError(message) : Effect.sync(() => onStopped(message))
   }
   yield* Effect.forkScoped(Effect.catchCause(stopped, report))
+  return server
 })

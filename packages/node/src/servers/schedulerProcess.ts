@@ -1,5 +1,6 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
 
+import { dirname } from "node:path"
 import { expandHome } from "@reefkv/base"
 import { Security } from "@reefkv/rpc"
 import { layerNotices, validateSchedulerConfig } from "@reefkv/scheduler"
@@ -111,7 +112,11 @@ export const memberProcess = (
           ? undefined
           : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
       const dashboard = { connectKeys, files: dashboardFiles, publicNames }
-      const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
+      const { gate, startBackup } = yield* makeLeaderBackup(
+        values.backup,
+        seats.seat.name,
+        node && dirname(files.directory)
+      )
       const { leaderLease } = values.server
       const options = { host, port, ...seats, config: values.schedule, leaderLease, dashboard, peers, startBackup }
       return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)

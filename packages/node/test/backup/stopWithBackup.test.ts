@@ -2,110 +2,20 @@
 import { expect, test } from "bun:test"
 import { makeNodeStops } from "@reefkv/server"
 import { backuppb, services } from "@reefkv/wire"
-import { Effect, Exit, Fiber, Scope } from "effect"
-import { TestClock } from "effect/testing"
-import { WriteStop, writesStopped } from "../../../storage/src/runner/WriteStop.ts"
-import { noteAll, stopWithBackup } from "../../src/backup/stopWithBackup.ts"
+import { Effect, Fiber } from "effect"
+import { WriteStop } from "../../../storage/src/runner/WriteStop.ts"
+import { makeCluster, onVirtualTime, through } from "./modelCluster.ts"
 
-/** Returns a store's `run`, which passes the requests that the gate admits to `start`. */
-const through = (gate, start) => (command, _request, _deadlineMs, answer) => {
-  const done = gate.admit(command.method, answer)
-  return done === undefined ? answer(command.regionError(writesStopped)) : start(done)
-}
-
-const { KvCommit, RawPut } = services.Tikv.methods
+const { RawPut } = services.Tikv.methods
 const minuteMs = 60_000
-
-/** Each node has a scheduler and a store. `regions` has the nodes of each region. A client writes to all regions. */
-const makeCluster = Effect.fnUntraced(function* (size: number, regions = [[1, 2, 3]]) {
-  const scope = yield* Effect.scope
-  const ids = Array.from({ length: size }, (_, i) => i + 1)
-  const stores = ids.map((id) => ({ id, address: `store${id}`, nodeAddress: `node${id}` }))
-  const up = new Map()
-  const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, notes: 0, hasArchive: true, unreachable: 0 }
-  const hasQuorum = (some) => 2 * some.filter((id) => up.has(id)).length > some.length
-  const ofLeader = (value) => Effect.suspend(() => (hasQuorum(ids) ? Effect.sync(value) : Effect.fail("no leader")))
-  const leaderOf = (voters) => voters.findLast((id) => up.has(id))
-  const flush = Effect.gen(function* () {
-    const upTo = seen.acknowledged
-    seen.flushes++
-    yield* Effect.sleep(100)
-    if (!seen.hasArchive) return yield* Effect.fail("the archive is unreachable")
-    if (![ids, ...regions].every(hasQuorum)) return yield* Effect.fail("no quorum")
-    seen.archived = Math.max(seen.archived, upTo)
-  })
-  const seenBy = (id) => ({
-    stores: ofLeader(() => stores),
-    lastStores: () => stores,
-    regions: ofLeader(() =>
-      regions.map((voters) => ({ configuration: { voters, votersOutgoing: [] }, leader: leaderOf(voters) }))
-    ),
-    schedulers: ofLeader(() => ids.map((one) => ({ address: `node${one}`, answers: up.has(one) }))),
-    flush,
-    note: (store, step, stopId = 0) =>
-      Effect.delay(
-        Effect.suspend(() => {
-          seen.notes++
-          if (!up.has(store.id) || store.id === seen.unreachable) return Effect.succeed("silent")
-          return up.get(store.id).note({ node: `node${id}`, step, stopId })
-        }),
-        id
-      )
-  })
-  const start = Effect.fnUntraced(function* (id) {
-    const own = yield* Scope.fork(scope)
-    const gate = new WriteStop()
-    const run = through(gate, (done) => done("written"))
-    const note = yield* Scope.provide(
-      makeNodeStops(
-        gate,
-        ofLeader(() => 1n)
-      ),
-      own
-    )
-    up.set(id, { own, note, run })
-    yield* noteAll(seenBy(id), stores, backuppb.StopStep.Return)
-  })
-  const kill = Effect.fnUntraced(function* (id) {
-    const { own } = up.get(id)
-    up.delete(id)
-    yield* Scope.close(own, Exit.void)
-  })
-  const stop = Effect.fnUntraced(function* (id, closeMs = 200) {
-    const options = { timeoutMs: 9_500, isWholeCluster: false, outlasting: up.get(id).own }
-    const outcome = yield* Effect.catch(stopWithBackup(seenBy(id), `node${id}`, options), Effect.succeed)
-    yield* Effect.sleep(closeMs)
-    if (outcome === "complete") expect(seen.archived).toBe(seen.acknowledged)
-    yield* kill(id)
-    return outcome
-  })
-  const write = Effect.sync(() => {
-    for (const voters of regions.filter(hasQuorum)) {
-      for (const method of [RawPut, KvCommit]) {
-        const count = (reply) => (reply === "written" ? seen.acknowledged++ : seen.refused++)
-        up.get(leaderOf(voters)).run({ method, regionError: () => "refused" }, {}, 0, count)
-      }
-    }
-  })
-  for (const id of ids) yield* start(id)
-  yield* Effect.forkScoped(Effect.forever(Effect.delay(write, 70)))
-  yield* Effect.sleep(1_000)
-  const stopApart = (some, ms) => Effect.forEach(some, (id) => Effect.tap(stop(id), () => Effect.sleep(ms)))
-  return { seen, start, stop, stopApart, kill }
-})
-
-const onVirtualTime = (story) => () =>
-  Effect.gen(function* () {
-    const fiber = yield* Effect.forkChild(Effect.scoped(Effect.gen(story)))
-    while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1_000)
-    yield* Fiber.join(fiber)
-  }).pipe(Effect.provide(TestClock.layer()), Effect.runPromise)
+const admitted = { withhold() {}, whyWithheld() {} }
 
 test(
   "of nodes that stop a minute apart, the one that takes the quorum away completes the backup for the last one too",
   onVirtualTime(function* () {
-    const { stopApart } = yield* makeCluster(3)
+    const { seen, stopApart } = yield* makeCluster(3)
     expect(yield* stopApart([1, 2, 3], minuteMs)).toEqual(["handed-over", "complete", "complete"])
+    expect(seen.isClosed).toBe(true)
   })
 )
 
@@ -115,6 +25,7 @@ test.each([0, 2, 150, 400])("nodes that stop %d ms apart all succeed, with every
     const outcomes = yield* Effect.forEach([1, 2, 3], (id) => Effect.delay(stop(id), id * ms), { concurrency: 3 })
     expect([outcomes.slice(1), seen.archived]).toEqual([["complete", "complete"], seen.acknowledged])
     expect(["handed-over", "complete"]).toContain(outcomes[0])
+    expect(seen.isClosed).toBe(true)
   })()
 )
 
@@ -127,7 +38,7 @@ test(
       expect(yield* stop(id)).toBe("handed-over")
       yield* start(id)
     }
-    expect(seen).toMatchObject({ refused: 0, flushes: 0 })
+    expect(seen).toMatchObject({ refused: 0, flushes: 0, closes: 0, checks: 1 })
   })
 )
 
@@ -146,6 +57,7 @@ test(
     const { kill, seen, start, stop, stopApart } = yield* makeCluster(3)
     yield* stopApart([1, 2], 0)
     yield* start(2)
+    yield* Effect.sleep(500)
     const { refused } = seen
     yield* Effect.sleep(1_000)
     expect([seen.refused, seen.acknowledged > seen.archived]).toEqual([refused, true])
@@ -161,7 +73,7 @@ test(
       [1, 2, 3],
       [3, 4, 5]
     ])
-    expect([yield* stop(1), yield* stop(2, 20_000)]).toEqual(["handed-over", "complete"])
+    expect([yield* stop(1), yield* stop(2, { closeMs: 20_000 })]).toEqual(["handed-over", "complete"])
     yield* Effect.sleep(6_000)
     expect(seen.acknowledged).toBeGreaterThan(seen.archived)
     expect(yield* stop(3)).toBe("no quorum")
@@ -197,7 +109,7 @@ test("a stopping store lets a transaction commit or expire, but not prolong its 
 test(
   "a store is not sealed by a node whose note has expired during the flush",
   onVirtualTime(function* () {
-    const note = yield* makeNodeStops(new WriteStop(), Effect.void)
+    const note = yield* makeNodeStops(new WriteStop(), Effect.void, admitted)
     const { stopId } = yield* note({ node: "a", step: backuppb.StopStep.StopAll })
     yield* Effect.sleep(6_000)
     yield* note({ node: "a", step: backuppb.StopStep.StopAll })
@@ -223,7 +135,7 @@ test(
     const running = []
     const run = through(gate, (done) => running.push(done))
     run({ method: RawPut }, {}, 0, () => {})
-    const note = yield* makeNodeStops(gate, Effect.void)
+    const note = yield* makeNodeStops(gate, Effect.void, admitted)
     const answer = yield* Effect.forkChild(note({ node: "a", step: backuppb.StopStep.StopAll }))
     yield* Effect.sleep(1_000)
     expect(answer.pollUnsafe()).toBeUndefined()

@@ -23,11 +23,13 @@ import {
   textFlag
 } from "@reefkv/node"
 import { ConfigProblems, type EventLine, schedulerEventLine, storeEventLine } from "@reefkv/server"
-import { terminalLine, unprotectedAddress, unprotectedText } from "@reefkv/wire"
+import { clusterRefusalIn, terminalLine, unprotectedAddress, unprotectedText } from "@reefkv/wire"
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { dashboardFiles } from "./dashboardFiles.ts"
 import { runWithCluster } from "./runWithCluster.ts"
+
+const servesPollMs = 20
 
 const storesMax = 16
 const usualPort = 2379
@@ -179,7 +181,7 @@ export const start = Command.make("start", flags, (input) =>
           console.log(terminalLine(event.text))
       }
       const files = dashboardFiles()
-      const { schedulerAddress, startRest } = yield* startLocalCluster({
+      const { schedulerAddress, startRest, whyWithheld } = yield* startLocalCluster({
         stores,
         host,
         ...(Option.isSome(advertise) ? { advertisedHost: advertise.value } : {}),
@@ -207,6 +209,11 @@ export const start = Command.make("start", flags, (input) =>
         onSchedulerEvent: (event) => print(schedulerEventLine(event))
       })
       yield* startRest
+      for (let why = whyWithheld(); why !== undefined; why = whyWithheld()) {
+        // Without a command, keep running, so that the user can restore into the cluster or export its data.
+        if (command.length > 0 && clusterRefusalIn(why) !== undefined) return yield* new StartError({ message: why })
+        yield* Effect.sleep(servesPollMs)
+      }
       if (command.length > 0) return yield* runWithCluster(command, schedulerAddress)
       const options = values.storage.apiVersion === "v2" ? ', { apiVersion: "V2" }' : ""
       yield* Console.log(

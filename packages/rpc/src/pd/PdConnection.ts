@@ -188,7 +188,7 @@ export const makePdConnection = Effect.fnUntraced(function* (
     const timeoutMs = Math.min(answerMsMax, deadlineMs - nowMs())
     if (hidden === undefined || clusterId === undefined || timeoutMs < 1) return yield* error
     const channel = yield* channelTo(hidden.via)
-    const request = { header: pdpb.RequestHeader.create({ clusterId }) }
+    const request = pdpb.IsBootstrappedRequest.create({ header: pdpb.RequestHeader.create({ clusterId }) })
     yield* throughFollower(channel, members.urlOf(hidden.address))
       .unary(services.PD.methods.IsBootstrapped, request, { timeoutMs })
       .pipe(Effect.mapError(() => error))

@@ -6,6 +6,8 @@ import type { SchedulerError } from "../common/SchedulerError.ts"
 export interface BackupReports {
   /** The current reports, by the name of the archive. */
   all(): ReadonlyArray<BackupReport>
+  /** The reports as they were made, without the adjustment to the present time. */
+  saved(): ReadonlyArray<BackupReport>
   /** Records the report of a backup. The scheduler replaces `reported_ms` by its own time. */
   report(report: BackupReport): Effect.Effect<void, SchedulerError>
   /**

@@ -38,6 +38,8 @@ export const takeOver = Effect.fnUntraced(function* (log: CommandLog, clusterId:
     [
       { type: "identity", clusterId, memberId: yield* randomId(memberIdBits) },
       { type: "takeOver" },
+      // The cluster has served, but has lost its marks of a continuous backup. It must start like a salvaged database.
+      { type: "record", key: "backup/served", value: Buffer.from("salvaged") },
       { type: "idWindow", end: nowMs },
       { type: "tsoWindow", untilMs: nowMs + timestampLeadMs }
     ],

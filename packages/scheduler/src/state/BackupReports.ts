@@ -47,6 +47,7 @@ export const loadBackupReports = Effect.fnUntraced(function* (records: Records, 
   })
   const backups: BackupReports = {
     all: () => reports.map((report) => backupAsOf(report, nowUnixMs())),
+    saved: () => reports,
     report: Effect.fnUntraced(function* (given) {
       const dated = { ...given, reported_ms: nowUnixMs() }
       const replaced = replacedBy(dated, reports)

@@ -46,7 +46,7 @@ const foundWithLeader =
 
 const boundsOf = ({ endKey, startKey }: pdpb.KeyRange) => [startKey, endKey].filter(({ length }) => length > 0)
 
-/** Binds a lookup by key. Such lookups are refused while the `ClientGate` is closed during a restore. */
+/** Binds a lookup by key. Such lookups are refused while the `ClientGate` is closed. */
 const byKey: typeof pdUnary = (pd, method, handler) =>
   pdUnary(pd, method, (request, call) => throughGate(pd.gate, request.header, handler(request, call)))
 

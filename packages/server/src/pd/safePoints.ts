@@ -5,9 +5,9 @@
 
 import type { Binding } from "@reefkv/rpc"
 import { idOfKeyspace, nullKeyspaceId, schedulerError } from "@reefkv/scheduler"
-import { keyspacepb, pdpb, services } from "@reefkv/wire"
+import { keyspacepb, pdpb, restoreRecordName, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { withoutOwnMark } from "./ClientGate.ts"
+import { whyKeptOut, withoutOwnMark } from "./ClientGate.ts"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
 export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
@@ -33,7 +33,10 @@ export const safePointBindings = (pd: PdContext): ReadonlyArray<Binding> => {
       const update = scheduler.updateBackupState
       if (update === undefined)
         return Effect.fail(schedulerError("refused", "this scheduler keeps no state of backups"))
-      if (!request.namesOnly || pd.gate.whyClosed() === undefined) return update(request)
+      if (request.remove.includes(restoreRecordName())) {
+        return Effect.tap(update(request), () => Effect.sync(() => pd.gate.onRestoreEnds?.()))
+      }
+      if (!request.namesOnly || whyKeptOut(pd.gate, request.header) === undefined) return update(request)
       return Effect.map(update({ ...request, namesOnly: false }), ({ records }) => ({
         records: withoutOwnMark(records)
       }))

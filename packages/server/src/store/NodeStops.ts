@@ -5,10 +5,12 @@
  * Invariant: while `isSealed` is true, this store has admitted no write since a flush of the backup that covered all
  * stores. Writes are admitted again when the stopped nodes have returned, or when their notes have expired and the
  * scheduler answers. A store without a quorum therefore stays sealed, and its own node can later exit with 0.
+ * After a stop of all writes the store also needs a new admission, because the archive may have been closed.
  */
 import type { Storage } from "@reefkv/storage"
 import { backuppb } from "@reefkv/wire"
 import { Clock, Effect, Latch, type Scope } from "effect"
+import type { StoreAdmission } from "./StoreAdmission.ts"
 
 const { NoteStopResponse, StopStep } = backuppb
 
@@ -31,7 +33,8 @@ export type NoteStop = (request: backuppb.NoteStopRequest) => Effect.Effect<back
 /** `askScheduler` succeeds only if the scheduler has a leader. */
 export const makeNodeStops = Effect.fnUntraced(function* (
   writeStop: Storage["writeStop"],
-  askScheduler: Effect.Effect<unknown, unknown>
+  askScheduler: Effect.Effect<unknown, unknown>,
+  admission: StoreAdmission
 ): Effect.fn.Return<NoteStop, never, Scope.Scope> {
   const clock = yield* Clock.Clock
   const nowMs = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -44,6 +47,7 @@ export const makeNodeStops = Effect.fnUntraced(function* (
   const admitUnlessHeld = (): void => {
     if (isHeld()) return
     for (const [node, { step }] of notes) if (step > StopStep.Leave) notes.delete(node)
+    if (stopId !== 0) admission.withhold()
     isSealed = false
     stopId = 0
     writeStop.level = "none"
@@ -78,6 +82,7 @@ export const makeNodeStops = Effect.fnUntraced(function* (
       if (step === StopStep.Seal && namedId !== 0 && namedId === stopId) isSealed = true
     }
     const leaving = [...notes].flatMap(([address, { untilMs }]) => (untilMs > nowMs() ? address : []))
-    return NoteStopResponse.create({ leaving, isSealed, stopId })
+    const isWithheld = stopId !== 0 || admission.whyWithheld() !== undefined
+    return NoteStopResponse.create({ leaving, isSealed, stopId, isWithheld })
   })
 })

@@ -33,6 +33,8 @@ export const writesStopped = regionError.serverIsBusy(
 
 export class WriteStop {
   level: StoppedWrites = "none"
+  /** True while the store also refuses reads, because its cluster does not serve (`StoreAdmission.ts` of the server). */
+  isWithheld = false
   private running = 0
   private readonly noneRunning = Latch.makeUnsafe(true)
   /** Completes when no admitted write is waiting for its answer. */

@@ -464,17 +464,24 @@ export interface NoteStopResponse {
   isSealed: boolean
   /** Identifies the period in which the store refuses all writes. It is 0 outside such a period. */
   stopId: number
+  /** The store acknowledges no write until the scheduler admits it. Release 0.14 never sets it. */
+  isWithheld: boolean
 }
 
 function makeNoteStopResponse(partial: Partial<NoteStopResponse> = {}): NoteStopResponse {
   return {
     leaving: partial.leaving ?? [],
     isSealed: partial.isSealed ?? false,
-    stopId: partial.stopId ?? 0
+    stopId: partial.stopId ?? 0,
+    isWithheld: partial.isWithheld ?? false
   }
 }
 
 export function writeNoteStopResponse(m: NoteStopResponse, w: Writer): void {
+  if (m.isWithheld) {
+    w.bool(m.isWithheld)
+    w.tag(32)
+  }
   if (m.stopId !== 0) {
     w.uint53(m.stopId)
     w.tag(24)
@@ -493,7 +500,8 @@ export function readNoteStopResponse(r: Reader, end: number): NoteStopResponse {
   const m: NoteStopResponse = {
     leaving: [],
     isSealed: false,
-    stopId: 0
+    stopId: 0,
+    isWithheld: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -507,8 +515,11 @@ export function readNoteStopResponse(r: Reader, end: number): NoteStopResponse {
       case 24:
         m.stopId = r.uint53()
         break
+      case 32:
+        m.isWithheld = r.bool()
+        break
       default:
-        r.unknown(tag, "backuppb.NoteStopResponse", [1, 2, 3])
+        r.unknown(tag, "backuppb.NoteStopResponse", [1, 2, 3, 4])
     }
   }
   return m

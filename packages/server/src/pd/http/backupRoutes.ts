@@ -17,13 +17,15 @@ export type FlushBackup = Effect.Effect<string | undefined>
 
 export interface LeaderBackup {
   readonly flush: FlushBackup
+  /** Records in the archive that the cluster has stopped. Returns the reason if it does not. */
+  readonly close?: Effect.Effect<string | undefined>
   /** Lets a node compare its backup folder with the leader's. Present only if the archive is a folder. */
   readonly checkFolder?: ((check: FolderCheck) => Effect.Effect<FolderSample | undefined>) | undefined
 }
 
 export const backupRoutes = (
   { backups }: SchedulerServiceShape,
-  { checkFolder, flush }: LeaderBackup
+  { checkFolder, close, flush }: LeaderBackup
 ): ReadonlyArray<Route> => {
   const route =
     (method: Route["method"]) =>
@@ -48,6 +50,13 @@ export const backupRoutes = (
         backups.forget(query.get("to") ?? "", { onlyStopped: query.has("stopped") }),
         json("The backup is forgotten.")
       )
+    ),
+    /** Lets a stopping node record the cluster's close in the archive. The status is 409 if a store still takes writes. */
+    post("/backups/close", () =>
+      Effect.gen(function* () {
+        const why = yield* close ?? Effect.succeed("this scheduler runs no backup")
+        return why === undefined ? json("The close is recorded.") : yield* refuse(409, why)
+      })
     ),
     /** Lets a node compare its folder `backup.to` with the leader's. */
     post("/backups/folder", (request) =>

@@ -20,6 +20,7 @@ export interface MonitoringOptions {
   readonly startSeconds: number
   /** The metrics that are read from the stored data. */
   readonly storedMetrics: Effect.Effect<ReadonlyArray<Family>>
+  readonly whyUnready?: () => string | undefined
   readonly tls?: Tls | undefined
 }
 
@@ -30,7 +31,12 @@ export const monitoringRoutes = (options: MonitoringOptions): ReadonlyArray<Rout
     /** What is wrong with the cluster and what to do, as in `ctl status`. */
     get("/status", () => Effect.map(clusterFacts(scheduler), (facts) => json(clusterStatusJson(facts)))),
     /** Status 200 if the scheduler can serve, otherwise 503 with the reasons. The `code` is `no-leader` if its group has none. */
-    get("/ready", () => Effect.map(schedulerReasons(scheduler), readiness)),
+    get("/ready", () =>
+      Effect.map(schedulerReasons(scheduler), (reasons) => {
+        const why = options.whyUnready?.()
+        return readiness(why === undefined ? reasons : [why, ...reasons])
+      })
+    ),
     /** etcd's health check. It fails if the scheduler is not ready, or if etcd is full (unless `exclude=NOSPACE`). */
     get("/health", ({ query }) => etcdHealth(scheduler, query)),
     /** The version of etcd that the scheduler is compatible with. */

@@ -58,12 +58,16 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
     }),
     whyUnanswered,
     isBootstrapped: Effect.map(
-      call(methods.IsBootstrapped, (header) => ({ header })),
+      call(methods.IsBootstrapped, (header) => ({ header, asksToServe: false })),
       (reply) => reply.bootstrapped
     ),
     servesDual: Effect.map(
-      call(methods.IsBootstrapped, (header) => ({ header })),
+      call(methods.IsBootstrapped, (header) => ({ header, asksToServe: false })),
       (reply) => reply.servesDual
+    ),
+    askToServe: Effect.map(
+      call(methods.IsBootstrapped, (header) => ({ header, asksToServe: true })),
+      (reply) => reply.withheldBecause || undefined
     ),
     bootstrap: (store, region) =>
       Effect.asVoid(call(methods.Bootstrap, (header) => ({ header, store, region }), { repeatable: false })),

@@ -32,6 +32,8 @@ export interface StatusSource {
   readonly nowMs: () => number
   /** Why the scheduler rejected the last heartbeat that it answered: the store is removed, or belongs to another cluster. */
   readonly rejection: () => string | undefined
+  /** Why the store refuses clients although it runs, or undefined. */
+  readonly whyWithheld: () => string | undefined
   /** True once a graceful stop has begun. */
   readonly stopping: () => boolean
   /** False once the store's loop has ended. */

@@ -11,6 +11,8 @@ const idsMax = 10
 
 const whyNotServing = (source: StatusSource): ReadonlyArray<string> => {
   const reasons = [...ownFaults(source.router.health?.())]
+  const withheld = source.whyWithheld()
+  if (withheld !== undefined) reasons.push(withheld)
   const rejection = source.rejection()
   if (rejection !== undefined) reasons.push(`the scheduler rejects this store: ${rejection}`)
   const leaderless = source.router.regions().filter(({ leaderPeerId }) => leaderPeerId === 0)

@@ -1,0 +1,108 @@
+/**
+ * One attempt to start a cluster beside its archive: the automatic restore, the check of checkStart.ts, and the writer's
+ * first log object. The caller keeps clients out until an attempt has succeeded.
+ *
+ * Invariant: if the archive answers, a cluster serves only after it has created the next log object, or after the check
+ * has admitted it although its writer fails. Only one database can create that object.
+ */
+import type { KvError } from "@reefkv/client"
+import type { BackupReport } from "@reefkv/wire"
+import { Clock, Effect, Exit, Option, Scope } from "effect"
+import type { Archive } from "../archive/Archive.ts"
+import { firstKeyOf } from "../base/restoreBase.ts"
+import { BackupError } from "../common/BackupError.ts"
+import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
+import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import { readTimeline } from "../log/Timeline.ts"
+import { isNew } from "../replay/restoreIfEmpty.ts"
+import { toBackupError } from "../replay/Source.ts"
+import { onlyClaims, readMarks } from "../writer/marks.ts"
+import { recordServing } from "../writer/servedMark.ts"
+import { checkStart, startWaitMsMax } from "./checkStart.ts"
+import type { KeptBackup } from "./keepBackup.ts"
+
+export interface ClusterStartOptions {
+  readonly archive: Archive
+  readonly connect: Effect.Effect<BackupEndpoint, BackupError | KvError, Scope.Scope>
+  /** The automatic restore, if the cluster may still need one. */
+  readonly restore?: ((endpoint: BackupEndpoint) => Effect.Effect<void, BackupError | KvError>) | undefined
+  readonly startWriter: Effect.Effect<KeptBackup, never, Scope.Scope>
+  /** See `checkStart`. */
+  readonly reports: ReadonlyArray<BackupReport>
+  /** True if the cluster has never served, or was refused. An outage of the archive must not end a refusal. */
+  readonly isWithheld: boolean
+}
+
+const joinCheckMs = 50
+
+const unfinished = (from: string) =>
+  new BackupError({
+    code: "half-restored",
+    message: `its restore from ${from} is not finished. It serves when \`reefkv ctl restore\` has finished that restore`
+  })
+
+/** True if the cluster has no keys, and no writer of it has ever joined an archive. */
+const isUnused = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  if ((yield* onlyClaims(endpoint)) === undefined || (yield* readRestoreMark(endpoint)) !== undefined) return false
+  return (yield* firstKeyOf(endpoint)) === undefined
+})
+
+/** True if the archive has a log in which this cluster has claimed nothing. */
+const hasForeignLog = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
+  const timeline = yield* Effect.mapError(readTimeline(archive), toBackupError)
+  return timeline !== undefined && !(yield* readMarks(endpoint)).knows(timeline.last.log)
+})
+
+/** Makes an unused cluster new again, after it has lost the race for an empty archive. */
+const dropLostClaims = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
+  const claims = (yield* onlyClaims(endpoint)) ?? []
+  if (claims.length > 0 && (yield* hasForeignLog(endpoint, archive))) yield* endpoint.records.update({ remove: claims })
+})
+
+const attempt = Effect.fnUntraced(function* (options: ClusterStartOptions, writerScope: Scope.Scope) {
+  const { archive, isWithheld, reports, restore } = options
+  const endpoint = yield* options.connect
+  if (yield* isUnused(endpoint)) yield* dropLostClaims(endpoint, archive)
+  const mark = yield* readRestoreMark(endpoint)
+  if (restore !== undefined && (mark === undefined ? yield* isNew(endpoint) : mark.isAutomatic === true)) {
+    yield* restore(endpoint)
+  }
+  // The check lets a half-restored database pass. Read the mark before and after it, because `ctl restore` may be running.
+  const refuseUnfinished = Effect.flatMap(readRestoreMark(endpoint), (found) =>
+    found !== undefined && isWithheld ? Effect.fail(unfinished(found.from)) : Effect.void
+  )
+  const check = (needsAnswer: boolean) =>
+    refuseUnfinished.pipe(
+      Effect.andThen(checkStart(endpoint, archive, reports, { needsAnswer })),
+      Effect.tap(refuseUnfinished)
+    )
+  const hasNothing = yield* isUnused(endpoint)
+  const beganNanos = yield* Clock.monotonicTimeNanos
+  const inRestOfWait = <A, E>(work: Effect.Effect<A, E>) =>
+    Effect.flatMap(Clock.monotonicTimeNanos, (nowNanos) =>
+      Effect.timeoutOption(work, Math.max(0, startWaitMsMax - Number(nowNanos - beganNanos) / 1e6))
+    )
+  const start = yield* check(isWithheld || hasNothing)
+  // Record this before the writer starts, because the writer removes the record when it continues the archive.
+  if (start === "unconfirmed" && !hasNothing) yield* recordServing(endpoint, archive)
+
+  const kept = yield* Scope.provide(options.startWriter, writerScope)
+  const isFirst = yield* hasNothing ? Effect.asSome(kept.awaitFirstObject) : inRestOfWait(kept.awaitFirstObject)
+  if (Option.contains(isFirst, true) || (start === "unconfirmed" && !hasNothing)) return kept
+  // The writer has failed. Either another database has created the object, or the archive does not take uploads.
+  if (!hasNothing) yield* inRestOfWait(check(false))
+  yield* inRestOfWait(Effect.repeat(Effect.sleep(joinCheckMs), { while: () => kept.newestNumber() === undefined }))
+  if (kept.newestNumber() !== undefined) return kept
+  if (hasNothing && (yield* hasForeignLog(endpoint, archive))) {
+    const message = `another database has begun a backup in ${archive.name}. Name another archive for this cluster`
+    return yield* new BackupError({ message, code: "behind-archive" })
+  }
+  yield* recordServing(endpoint, archive)
+  return kept
+}, Effect.scoped)
+
+/** Returns the writer, which runs until the scope closes, once the cluster may serve. A failure leaves no writer behind. */
+export const startCluster = Effect.fnUntraced(function* (options: ClusterStartOptions) {
+  const writerScope = yield* Scope.fork(yield* Effect.scope)
+  return yield* Effect.onError(attempt(options, writerScope), () => Scope.close(writerScope, Exit.void))
+})
