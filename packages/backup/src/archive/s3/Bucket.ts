@@ -12,7 +12,7 @@ import type { Credentials } from "../options.ts"
 import { OnSilence } from "../silence.ts"
 import { type Answer, exchange, silenceMsMax, silenceMsTold } from "./exchange.ts"
 import { Renewal, secretsOf } from "./Renewal.ts"
-import { meaningOf } from "./refusals.ts"
+import { lockedCode, meaningOf } from "./refusals.ts"
 import { hidden, quoted } from "./secrets.ts"
 import { bucketUrl, isRegion, type S3Settings } from "./settings.ts"
 import { childText, rootOf, type XmlElement } from "./xml.ts"
@@ -165,9 +165,10 @@ export class Bucket {
       this.learn(answer, error, yield* Clock.currentTimeMillis)
       if (status === 429) yield* Effect.sleep(throttledMs)
       const { advice, reason } = meaningOf(status, code)
-      // Renew the credentials after a denial, because their session may have been revoked. A denied DELETE is the
-      // exception: a backup without the permission to delete gets that error all the time.
-      const isOfCredentials = reason === "denied" && !(code === "AccessDenied" && method === "DELETE")
+      // Renew the credentials after a denial, because their session may have been revoked. A lock and a denied DELETE
+      // are the exceptions: a backup that may only add objects gets those errors all the time.
+      const isRoutine = code === lockedCode || (code === "AccessDenied" && method === "DELETE")
+      const isOfCredentials = reason === "denied" && !isRoutine
       if (isOfCredentials && mayRenew && (yield* Effect.mapError(this.renewal.replace(credentials), named))) {
         return yield* this.attempt(request, failures, false)
       }

@@ -14,6 +14,7 @@ import type { Bucket } from "./Bucket.ts"
 import { deleteObject } from "./deleteObject.ts"
 import { download } from "./download.ts"
 import { listModifiedTimes } from "./lists.ts"
+import { isTaken, isThrottled } from "./refusals.ts"
 import { putRequest } from "./upload.ts"
 
 const verdictName = ".probe-overlap"
@@ -164,8 +165,8 @@ export class OverlapProbe implements OverlapCheck {
         headers: { ...request.headers, "if-none-match": "*" },
         // Treat these responses as final instead of retrying, because a retry would not overlap with any other upload.
         onRefusal: (status, code) => {
-          if (status === 429 || code === "SlowDown") return "throttled"
-          return status === 409 || status === 412 || status === 413 ? "refused" : undefined
+          if (isThrottled(status, code)) return "throttled"
+          return isTaken(status, code) || status === 409 || status === 413 ? "refused" : undefined
         }
       })
       counts[outcome]++

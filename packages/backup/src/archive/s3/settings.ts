@@ -37,13 +37,23 @@ const encryptions = ["AES256", "aws:kms", "aws:kms:dsse"]
 /** True if the text is a valid region name. The check matters because a region becomes part of a host name. */
 export const isRegion = (text: string): boolean => /^[\w-]{1,32}$/.test(text)
 
+/** The domains of Amazon's other partitions, by the prefixes of their regions. Source: partitions.json of the AWS SDK. */
+const domains = [
+  ["cn-", "amazonaws.com.cn"],
+  ["eusc-", "amazonaws.eu"],
+  ["eu-isoe-", "cloud.adc-e.uk"],
+  ["us-iso-", "c2s.ic.gov"],
+  ["us-isob-", "sc2s.sgov.gov"],
+  ["us-isof-", "csp.hci.ic.gov"]
+] as const
+
 /**
  * Returns the URL of the bucket. On Amazon, the bucket is put into the host name if possible, and otherwise into the
  * path. Amazon's certificates do not cover a bucket name with dots, and the oldest bucket names are not valid host
  * names.
  */
 export const bucketUrl = ({ bucket, url }: S3Settings, region: string): string => {
-  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`
+  const host = `s3.${region}.${domains.find(([prefix]) => region.startsWith(prefix))?.[1] ?? "amazonaws.com"}`
   return url ?? (/^[a-z0-9-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`)
 }
 

@@ -7,7 +7,7 @@ import type { ArchiveError, Chunks, CreateOptions } from "../Archive.ts"
 import { BlockReader, chunksOf, joinChunks } from "../chunks.ts"
 import type { Bucket, S3Request } from "./Bucket.ts"
 import { exists } from "./download.ts"
-import { isNotImplemented, isTooLarge } from "./refusals.ts"
+import { isNotImplemented, isTaken, isTooLarge, lockedCode } from "./refusals.ts"
 import { childText, escapeXml, rootOf } from "./xml.ts"
 
 /** The size of each part except the last. S3 needs at least 5 MiB, and some servers need parts of equal size. */
@@ -59,7 +59,7 @@ export const putRequest = (
 const put = (bucket: Bucket, name: string, body: Uint8Array) =>
   sendIfAbsent<Outcome>(bucket, {
     ...putRequest(bucket, name, body),
-    onRefusal: (status) => (status === 412 ? "exists" : undefined)
+    onRefusal: (status, code) => (isTaken(status, code) ? "exists" : undefined)
   })
 
 export const abortUpload = (bucket: Bucket, name: string, uploadId: string): Effect.Effect<unknown, ArchiveError> =>
@@ -92,7 +92,7 @@ const complete = Effect.fnUntraced(function* (
     // Check the body, because S3 sends the status 200 before it knows the outcome.
     onSuccess: ({ body }) => (rootOf(body)?.name === "CompleteMultipartUploadResult" ? "created" : undefined),
     onRefusal: (status, code) => {
-      if (status === 412 || code === "PreconditionFailed") return "exists"
+      if (isTaken(status, code)) return "exists"
       // Both errors mean that this upload is over, so check below whether the object exists. After a conflict, the
       // upload cannot be completed. An unknown upload may have been completed by an attempt whose response was lost.
       return code === "ConditionalRequestConflict" || code === "NoSuchUpload" ? "ended" : undefined
@@ -103,6 +103,9 @@ const complete = Effect.fnUntraced(function* (
   return yield* bucket.failure("unreachable", action, "the server has ended the upload, which must begin again")
 })
 
+/** A bucket lock can refuse a multipart upload to a taken name at any step, and not only at its completion. */
+const nullIfTaken = (_: number, code: string) => (code === lockedCode ? null : undefined)
+
 const putInParts = Effect.fnUntraced(function* <E>(
   bucket: Bucket,
   name: string,
@@ -110,14 +113,16 @@ const putInParts = Effect.fnUntraced(function* <E>(
   rest: BlockReader<E>
 ) {
   const action = `write ${name}`
-  const uploadId = yield* bucket.send({
+  const uploadId = yield* bucket.send<string | null>({
     action,
     method: "POST",
     name,
     query: { uploads: "" },
     headers: bucket.settings.encryptionHeaders,
-    onSuccess: ({ body }) => childText(rootOf(body), "UploadId")
+    onSuccess: ({ body }) => childText(rootOf(body), "UploadId"),
+    onRefusal: nullIfTaken
   })
+  if (uploadId === null) return "exists" as const
   // Abort the upload unless it has created the object, because its parts cost money until they are removed. If the
   // abort fails, `removeUnfinished` finds them later.
   yield* Effect.addFinalizer((exit) =>
@@ -132,17 +137,20 @@ const putInParts = Effect.fnUntraced(function* <E>(
       return yield* bucket.failure("invalid", action, `an object can have at most ${partsMax * partBytes} bytes`)
     }
     const sending = yield* Effect.forkScoped(
-      bucket.send({
+      bucket.send<string | null>({
         action,
         method: "PUT",
         name,
         query: { partNumber: String(etags.length + 1), uploadId },
         body: part,
-        onSuccess: ({ headers }) => headers.get("etag") ?? undefined
+        onSuccess: ({ headers }) => headers.get("etag") ?? undefined,
+        onRefusal: nullIfTaken
       })
     )
     const next = yield* rest.fill(spare)
-    etags.push(yield* Fiber.join(sending))
+    const etag = yield* Fiber.join(sending)
+    if (etag === null) return "exists" as const
+    etags.push(etag)
     spare = part
     part = next
   }
@@ -162,7 +170,7 @@ const putWhole = Effect.fnUntraced(function* (
   if (body.length <= partBytes) return yield* put(bucket, name, body)
   const outcome = yield* sendIfAbsent<Outcome | "too large">(bucket, {
     ...putRequest(bucket, name, body),
-    onRefusal: (status, code) => (status === 412 ? "exists" : isTooLarge(status, code) ? "too large" : undefined)
+    onRefusal: (status, code) => (isTaken(status, code) ? "exists" : isTooLarge(status, code) ? "too large" : undefined)
   })
   if (outcome !== "too large") return outcome
   yield* Effect.logWarning(

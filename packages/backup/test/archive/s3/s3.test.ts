@@ -131,6 +131,16 @@ describe("a bucket in another region", () => {
     const urlOf = (bucket: string, region: string) => bucketUrl({ bucket, url: undefined }, region)
     expect(urlOf("a-b", "eu-west-1")).toBe("https://a-b.s3.eu-west-1.amazonaws.com")
     expect(urlOf("a.b", "cn-north-1")).toBe("https://s3.cn-north-1.amazonaws.com.cn/a.b")
+    const domains = {
+      "us-gov-west-1": "amazonaws.com",
+      "eusc-de-east-1": "amazonaws.eu",
+      "eu-isoe-west-1": "cloud.adc-e.uk",
+      "us-iso-east-1": "c2s.ic.gov",
+      "us-isob-east-1": "sc2s.sgov.gov",
+      "us-isof-south-1": "csp.hci.ic.gov"
+    }
+    for (const [region, domain] of Object.entries(domains))
+      expect(urlOf("a", region)).toBe(`https://a.s3.${region}.${domain}`)
   })
 
   test("cannot send the client to another server", async () => {

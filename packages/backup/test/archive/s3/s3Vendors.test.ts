@@ -1,9 +1,10 @@
 /** What the manuals of Amazon S3 and Cloudflare R2 ask of a client. */
-import { expect, spyOn, test } from "bun:test"
+import { describe, expect, spyOn, test } from "bun:test"
 import { Clock, Duration, Effect, Latch } from "effect"
 import { checkConditions } from "../../../src/archive/checkConditions.ts"
 import { readWhole } from "../../../src/archive/chunks.ts"
 import { openArchive } from "../../../src/archive/openArchive.ts"
+import { attemptsMax } from "../../../src/archive/s3/Bucket.ts"
 import { partBytes } from "../../../src/archive/s3/upload.ts"
 import { answer, credentials, refusal, scriptedS3, stored } from "../scriptedS3.ts"
 
@@ -72,4 +73,59 @@ test("a profile beside the variables of an access key gives one warning", async 
   expect(warn.mock.calls).toEqual([])
   await s3.run(Effect.all([opening(s3, {}, both), opening(s3, {}, both)]))
   expect(warn.mock.calls).toEqual([[expect.stringContaining("both AWS_PROFILE and AWS_ACCESS_KEY_ID")]])
+})
+
+test.each(["ClientDisconnect", "ExpiredRequest", "ThrottlingException", "KMS.ThrottlingException", "SlowDown"])(
+  "a 400 %s is retried, and counts as an outage if it lasts",
+  async (code) => {
+    using s3 = await scriptedS3(refusal(400, code), stored, ...Array(attemptsMax).fill(refusal(400, code)))
+    expect(await s3.run(s3.archive.create("a", Uint8Array.of(1)))).toBe("created")
+    expect((await s3.failureOf(s3.archive.create("b", Uint8Array.of(1)))).reason).toBe("unreachable")
+  }
+)
+
+describe.each([403, 409])("a bucket lock of R2 that answers %d", (status) => {
+  const locked = refusal(status, "ObjectLockedByBucketPolicy")
+  const begun = answer(200, "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>")
+
+  test.each([
+    ["a small upload", 1, {}, [locked]],
+    ["a large upload in one request", partBytes + 1, { inOneRequest: true }, [locked]],
+    ["the start of a multipart upload", partBytes, {}, [locked]],
+    ["a part, and its abort", partBytes, {}, [begun, locked, locked]],
+    ["the completion, and its abort", partBytes, {}, [begun, stored, locked, locked]]
+  ])("to %s means that the object exists", async (_, bytes, options, steps) => {
+    using s3 = await scriptedS3(...steps)
+    expect(await s3.run(s3.archive.create("a", Buffer.alloc(bytes), options))).toBe("exists")
+    expect(s3.requests).toHaveLength(steps.length)
+  })
+
+  test("denies a deletion at once, without a renewal of the credentials", async () => {
+    using s3 = await scriptedS3(locked)
+    let loads = 0
+    const load = () => ({ ...credentials, sessionToken: `token-${++loads}` })
+    const archive = await s3.run(opening(s3, { credentials: load }))
+    expect(await s3.failureOf(archive.delete("a"))).toMatchObject({ reason: "denied" })
+    expect([s3.requests.length, loads]).toEqual([1, 1])
+  })
+
+  test("passes both probes", async () => {
+    const names = new Set<string>()
+    const bucket = (response, request) => {
+      if (request.method === "GET") return refusal(404, "NoSuchKey")(response, request)
+      const step = names.has(request.url) ? locked : stored
+      names.add(request.url)
+      step(response, request)
+    }
+    using s3 = await scriptedS3(...Array(40).fill(bucket))
+    await s3.run(checkConditions(s3.archive))
+    await s3.run(s3.archive.overlapCheck.checkNew(60_000))
+    await s3.run(s3.archive.overlapCheck.checkExisting)
+    // This write saves the verdict "passed". Without a verdict, further requests of a new probe would follow it.
+    expect(s3.requests.at(-1)).toMatchObject({
+      path: "/bucket/shop/.probe-progress",
+      headers: { "content-length": "6" }
+    })
+    expect(s3.archive.overlapCheck.warning()).toBeUndefined()
+  })
 })
