@@ -2,6 +2,9 @@
  * Runs a node's additional stores, beyond the first. A store uses only one thread, so each additional store is a child
  * process. The child runs this same program, and gets its settings in an IPC message. It exits at once when the node's
  * process is gone, so that a new start finds its directory and ports free.
+ *
+ * The child stops at an IPC message, and ignores SIGINT and SIGTERM. By default, systemd signals all processes of a
+ * service at once, but the stores must serve until the node has uploaded its backup and handed over its scheduler.
  */
 
 import { spawn } from "node:child_process"
@@ -96,8 +99,7 @@ export const runFurtherStore = Effect.fnUntraced(function* (
     Deferred.doneUnsafe(ended, Effect.fail(new StartError({ message })))
   }
   const start = Effect.sync(() => {
-    // Detach the child into its own process group, so that Ctrl-C does not reach it. The node must stop its stores
-    // itself, after its scheduler.
+    // Detach the child into its own process group, so that no signal of the terminal reaches it.
     const child = spawn(process.execPath, [...ownProgram(), furtherStoreArgument], {
       stdio: ["ignore", "inherit", "inherit", "ipc"],
       serialization: "advanced",
@@ -113,7 +115,7 @@ export const runFurtherStore = Effect.fnUntraced(function* (
   })
   yield* Effect.acquireRelease(start, (child) => {
     const hasEnded = Deferred.isDoneUnsafe(ended)
-    child.kill("SIGTERM")
+    if (child.connected) child.send("stop")
     // If the stop fails, for example in a sync, the node's exit code must show that.
     return Effect.catch(Deferred.await(ended), (error) =>
       !hasEnded && child.exitCode ? Effect.die(error) : Effect.void
@@ -131,8 +133,16 @@ export const receiveFurtherStore: Effect.Effect<FurtherStore, StartError> = Effe
     )
   }
   process.once("disconnect", () => process.kill(process.pid, "SIGKILL"))
-  process.once("message", (store: FurtherStore) => resume(Effect.succeed(store)))
+  process.once("message", (message: FurtherStore | "stop") =>
+    resume(message === "stop" ? Effect.interrupt : Effect.succeed(message))
+  )
   process.send("asks")
 })
+
+/** Calls `stop` when the parent node stops this store. It runs in the store's child process. */
+export const listenForNodeStop = (stop: () => void): void =>
+  void process.on("message", (message) => {
+    if (message === "stop") stop()
+  })
 
 export const tellNodeOfServing: Effect.Effect<void> = Effect.sync(() => void process.send?.("serves"))

@@ -7,7 +7,7 @@
  *
  * - 0: success, or stopped by a signal
  * - 1: the command failed
- * - 2: invalid flags or configuration
+ * - 2: invalid flags or configuration. systemd does not restart after it, so it is never used for a failure that may pass
  * - 3: no answer from the cluster
  * - 4: the node was removed
  * - 70: a bug
@@ -20,7 +20,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { withFinalAdvice } from "@reefkv/engine"
 import { RELEASE, terminalText } from "@reefkv/wire"
-import { Cause, ConfigProvider, Console, Effect, Exit, Predicate } from "effect"
+import { Cause, ConfigProvider, Console, Effect, Exit, Predicate, Runtime } from "effect"
 import type { CliError } from "effect/cli"
 import { CliConfig, Command, GlobalFlag } from "effect/cli"
 import { layerHelp } from "./helpText.ts"
@@ -57,11 +57,23 @@ const endAtSecondSignal = (): (() => NodeJS.Signals | undefined) => {
   return () => first?.signal
 }
 
+/** Calls `stop` when the parent process asks for the end of this process. */
+type ListenForStop = (stop: () => void) => void
+
+/** Makes a replacement of `NodeRuntime.runMain` that ignores SIGINT and SIGTERM, and stops when the parent asks. */
+const runAsChild = (listenForStop: ListenForStop) =>
+  Runtime.makeRunMain(({ fiber, teardown }) => {
+    for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => {})
+    fiber.addObserver((exit) => teardown(exit, (code) => process.exit(code)))
+    listenForStop(() => fiber.interruptUnsafe(fiber.id))
+  })
+
 const hideSecrets = hidingSecretsOf(process.argv.slice(2), process.env)
 const printError = (...parts: ReadonlyArray<unknown>): void => console.error(hideSecrets(format(...parts)))
 
 const exitCodes = { done: 0, failed: 1, usage: 2, noAnswer: 3, bug: 70 } as const
 
+/** With `listenForStop`, the process ignores the signals, because its parent decides when it stops. */
 export const runProcess = <
   Name extends string,
   Input,
@@ -69,11 +81,12 @@ export const runProcess = <
   E extends { readonly _tag: string },
   R extends NodeServices.NodeServices
 >(
-  command: Command.Command<Name, Input, ContextInput, E, R>
+  command: Command.Command<Name, Input, ContextInput, E, R>,
+  listenForStop?: ListenForStop
 ): void => {
   // A closed stdout or stderr must not stop a store, so ignore errors of writing to them.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {})
-  const firstSignal = endAtSecondSignal()
+  const firstSignal = listenForStop === undefined ? endAtSecondSignal() : undefined
   let mustFinish = false
   const shell: Shell = {
     printLine: printToStdout,
@@ -86,7 +99,7 @@ export const runProcess = <
     })
   }
   const failed = (cause: Cause.Cause<unknown>): number => {
-    const signal = firstSignal()
+    const signal = firstSignal?.()
     if (!mustFinish || signal === undefined || !Cause.hasInterruptsOnly(cause)) return printFailure(cause)
     console.error(`error: stopped by ${signal} before the command was complete`)
     return exitCodeOf(signal)
@@ -103,7 +116,8 @@ export const runProcess = <
     Effect.provide(CliConfig.layer({ builtIns: globalFlags })),
     Effect.provide(layerProcessLog({ level: "info", format: "text" }))
   )
-  NodeRuntime.runMain(program as Effect.Effect<void, E | CliError.CliError>, {
+  const runMain = listenForStop === undefined ? NodeRuntime.runMain : runAsChild(listenForStop)
+  runMain(program as Effect.Effect<void, E | CliError.CliError>, {
     disableErrorReporting: true,
     teardown: (exit, onExit) => onExit(Exit.isSuccess(exit) ? exitCodes.done : failed(exit.cause))
   })
@@ -133,7 +147,8 @@ export const printFailure = (cause: Cause.Cause<unknown>): number => {
     // An empty message means that the command has already printed what is wrong.
     if (text !== "") printError(`error: ${indented(terminalText(text))}`)
     if (Predicate.hasProperty(error, "exitCode") && typeof error.exitCode === "number") return error.exitCode
-    if (usageTags.includes(String(error._tag))) return exitCodes.usage
+    const mayPass = Predicate.hasProperty(error, "mayPass") && error.mayPass === true
+    if (usageTags.includes(String(error._tag)) && !mayPass) return exitCodes.usage
     return isUnanswered(error) ? exitCodes.noAnswer : exitCodes.failed
   }
   printError(terminalText(Cause.pretty(cause)))

@@ -5,6 +5,7 @@ import { whyNodeIsTooOld } from "@reefkv/database"
 import {
   dashboardCommand,
   furtherStoreCommand,
+  listenForNodeStop,
   nodeCommand,
   runProcess,
   schedulerCommand,
@@ -25,7 +26,7 @@ if (tooOld !== undefined && process.argv[2] !== "--version") {
 
 // Handle this internal command separately, so that the help does not list it.
 if (process.argv[2] === furtherStoreCommand.name)
-  runProcess(Command.make("reefkv").pipe(Command.withSubcommands([furtherStoreCommand])))
+  runProcess(Command.make("reefkv").pipe(Command.withSubcommands([furtherStoreCommand])), listenForNodeStop)
 else
   runProcess(
     Command.make("reefkv").pipe(
