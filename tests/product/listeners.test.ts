@@ -37,7 +37,11 @@ test("insecure reaches the node, but is not among the flags that its users compa
 
 test("a program's node refuses a security variable that it would ignore", () => {
   const cluster = { host: "127.0.0.1", peers: "127.0.0.1" }
-  const variables = { REEFKV_SECURITY_RIGHTS_PATH: "rights.toml", REEFKV_SECURITY_INSECURE: "true" }
+  const variables = {
+    REEFKV_SECURITY_RIGHTS_PATH: "rights.toml",
+    REEFKV_SECURITY_INSECURE: "true",
+    REEFKV_SECURITY_PORT: "tcp://10.0.0.1:80"
+  }
   Object.assign(process.env, variables)
   try {
     expect(() => nodeFlags("app.db", cluster)).toThrow("REEFKV_SECURITY_RIGHTS_PATH would be ignored")

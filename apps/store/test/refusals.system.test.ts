@@ -109,7 +109,7 @@ describe("an invalid configuration", () => {
       expect(said[1]).toBe(
         `2 error: ${unknown}: unknown key server.adress; did you mean server.addr?\n       storage.engine (${unknown}): expected one of sqlite, rocksdb, memory, got "rocks"`
       )
-      expect(said[2]).toBe(`2 error: ${absent}: cannot be read: there is no such file`)
+      expect(said[2]).toBe(`1 error: ${absent}: cannot be read: there is no such file`)
       expect(await refusal(workplace, {}, { REEFKV_STORAGE_ENGIN: "memory" })).toBe(
         "2 error: environment: unknown variable REEFKV_STORAGE_ENGIN; did you mean REEFKV_STORAGE_ENGINE?"
       )

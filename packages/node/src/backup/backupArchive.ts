@@ -43,18 +43,24 @@ export const backupArchive = Effect.fnUntraced(function* (values: BackupValues, 
   }
   const { continuousLocation, openLocation, readKeyFiles } = yield* loadBackups
   const secrets = yield* BackupSecrets
-  const opening = Effect.gen(function* () {
-    const keys = yield* readKeyFiles(keyFile === "" ? undefined : expandHome(keyFile), oldKeyFiles.map(expandHome))
-    const s3 = {
-      ...(s3Endpoint !== "" && { endpoint: s3Endpoint }),
-      ...(s3Region !== "" && { region: s3Region }),
-      ...secrets.s3
-    }
-    return yield* openLocation(yield* Effect.fromResult(continuousLocation(to, directory)), {
-      key: secrets.key ?? keys.key,
-      oldKeys: secrets.oldKeys ?? keys.oldKeys,
-      s3
-    })
-  })
-  return yield* Effect.mapError(opening, ({ message }) => problem(`backup: ${message}`))
+  const refusal = (message: string, mayPass: boolean) =>
+    new ConfigProblems({ problems: [`backup: ${message}`], mayPass })
+  const location = yield* Effect.mapError(Effect.fromResult(continuousLocation(to, directory)), ({ message }) =>
+    problem(`backup: ${message}`)
+  )
+  const keys = yield* Effect.mapError(
+    readKeyFiles(keyFile === "" ? undefined : expandHome(keyFile), oldKeyFiles.map(expandHome)),
+    ({ message }) => refusal(message, true)
+  )
+  const s3 = {
+    ...(s3Endpoint !== "" && { endpoint: s3Endpoint }),
+    ...(s3Region !== "" && { region: s3Region }),
+    ...secrets.s3
+  }
+  const access = { key: secrets.key ?? keys.key, oldKeys: secrets.oldKeys ?? keys.oldKeys, s3 }
+  // At boot, the source of the credentials may not work yet, and a key file may not be written yet.
+  const hasEmptyFile = [keys.key, ...(keys.oldKeys ?? [])].some((bytes) => bytes?.length === 0)
+  return yield* Effect.mapError(openLocation(location, access), ({ message, reason }) =>
+    refusal(message, hasEmptyFile || (reason !== "invalid" && reason !== "unsupported"))
+  )
 })

@@ -28,6 +28,7 @@ import { obeyRules } from "../settings/sectionRules.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
+const directoryProblem = (text: string) => new ConfigProblems({ problems: [`node.data-dir: ${text}`], mayPass: true })
 
 const isEmbedded = (directory: string): boolean =>
   existsSync(join(directory, "scheduler/data.db")) && !existsSync(join(directory, "scheduler/raft.db"))
@@ -70,7 +71,7 @@ const checkLeavesHandovers = Effect.fnUntraced(function* (values: NodeValues, di
     const clients = yield* makeToolClient(directory, values.storage.engine)
     yield* checkStart(yield* embeddedEndpoint(clients, clients.embedded), archive)
   })
-  yield* Effect.mapError(Effect.scoped(check), ({ message }) => problem(`node.data-dir: ${directory}: ${message}`))
+  yield* Effect.mapError(Effect.scoped(check), ({ message }) => directoryProblem(`${directory}: ${message}`))
 })
 
 /**
@@ -81,9 +82,9 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
   const directory = expandHome(values.node.dataDir)
   const converted = yield* Effect.try({
     try: () => conversionProblem(directory) ?? conversionProblem(join(directory, "store")),
-    catch: (cause) => problem(`node.data-dir: ${directory} cannot be read: ${String(cause)}`)
+    catch: (cause) => directoryProblem(`${directory} cannot be read: ${String(cause)}`)
   })
-  if (converted !== undefined) return yield* problem(`node.data-dir: ${directory}: ${converted}`)
+  if (converted !== undefined) return yield* directoryProblem(`${directory}: ${converted}`)
   yield* finishJoining(directory)
   if (!isEmbedded(directory)) return false
   const kind = readDirectoryMarker(join(directory, "store")) ?? "sqlite"

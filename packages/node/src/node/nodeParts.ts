@@ -101,9 +101,9 @@ export const nodeParts = Effect.fnUntraced(function* (
     (name) => name !== "scheduler" && name !== "store" && storeNumberOf(name) === undefined && !isAllowedEntry(name)
   )
   if (other !== undefined) {
-    return yield* problem(
-      `node.data-dir: ${directory} has "${other}", which does not belong to a node: give the node its own directory`
-    )
+    const text = `node.data-dir: ${directory} has "${other}", which does not belong to a node: give the node its own directory`
+    // The file may be in the mount point of a disk that is not mounted yet.
+    return yield* new ConfigProblems({ problems: [text], mayPass: true })
   }
   const store: StoreValues = {
     server: {

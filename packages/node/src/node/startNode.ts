@@ -112,7 +112,11 @@ const entriesOf = Effect.fnUntraced(function* (directory: string) {
   const files = yield* FileSystem.FileSystem
   return yield* Effect.mapError(
     Effect.flatMap(files.exists(directory), (exists) => (exists ? files.readDirectory(directory) : Effect.succeed([]))),
-    (error) => new ConfigProblems({ problems: [`node.data-dir: ${directory} cannot be read: ${fileProblem(error)}`] })
+    (error) =>
+      new ConfigProblems({
+        problems: [`node.data-dir: ${directory} cannot be read: ${fileProblem(error)}`],
+        mayPass: true
+      })
   )
 }, Effect.provide(NodeFileSystem.layer))
 

@@ -12,6 +12,8 @@ import { type WatchedSecurity, watchSecurity } from "./securityNotices.ts"
 export type SecurityValues = Values<{ readonly security: typeof securityKeys }>["security"]
 
 const problem = (text: string) => new ConfigProblems({ problems: [text] })
+/** A file may not be mounted yet or be in the middle of a renewal, and a wrong clock makes a certificate seem expired. */
+const unusableFile = (text: string) => new ConfigProblems({ problems: [`security: ${text}`], mayPass: true })
 const given = (path: string): string | undefined => (path === "" ? undefined : expandHome(path))
 
 /** The certificates of the servers that run in this process, with the key of their files. */
@@ -59,7 +61,7 @@ export const securityLayer = (
       if (certPath === "") return Layer.empty
       const files: TlsFiles = { ca: given(caPath), cert: given(certPath), key: given(keyPath) }
       const loaded = yield* makeTls(files, { logsChanges: false }).pipe(
-        Effect.mapError(({ message }) => problem(`security: ${message}`))
+        Effect.mapError(({ message }) => unusableFile(message))
       )
       const filesKey = JSON.stringify(files)
       const checked =
@@ -89,7 +91,7 @@ export const securityLayer = (
         allowedNames: certAllowedCn.length === 0 ? undefined : new Set(certAllowedCn),
         rightsPath: given(rightsPath),
         tokenKeyPath: given(tokenKeyPath)
-      }).pipe(Effect.mapError((message) => problem(`security: ${message}`)))
+      }).pipe(Effect.mapError(unusableFile))
       return Layer.mergeAll(security, Layer.succeed(PortAccess, { clients }), watching(notices))
     })
   )

@@ -110,7 +110,10 @@ export const memberProcess = (
       const peers =
         tls === undefined || caPath === "" || rightsPath !== ""
           ? undefined
-          : yield* Effect.mapError(ownNameOnly(tls), (text) => new ConfigProblems({ problems: [`security: ${text}`] }))
+          : yield* Effect.mapError(
+              ownNameOnly(tls),
+              (text) => new ConfigProblems({ problems: [`security: ${text}`], mayPass: true })
+            )
       const dashboard = { connectKeys, files: dashboardFiles, publicNames }
       const { gate, startBackup } = yield* makeLeaderBackup(
         values.backup,

@@ -97,10 +97,11 @@ export const configCommand = <T extends Table, E, R>(
   ).pipe(Command.withDescription(description))
 
 export const readToml = Effect.fnUntraced(function* (path: string) {
-  const refused = (problem: string) => new ConfigProblems({ problems: [`${path}: ${problem}`] })
+  const refused = (problem: string, { mayPass = false } = {}) =>
+    new ConfigProblems({ problems: [`${path}: ${problem}`], mayPass })
   const files = yield* FileSystem.FileSystem
   const bytes = yield* Effect.mapError(files.readFile(expandHome(path)), (error) =>
-    refused(`cannot be read: ${fileProblem(error)}`)
+    refused(`cannot be read: ${fileProblem(error)}`, { mayPass: true })
   )
   return yield* Effect.try({ try: () => textOfFile(bytes), catch: (error) => refused((error as Error).message) })
 })

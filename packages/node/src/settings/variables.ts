@@ -1,5 +1,6 @@
 /** The variables of settings, for the servers that have no table of configuration keys: each is obeyed or refused. */
 import { ConfigProblems } from "@reefkv/server"
+import { isServiceVariable } from "@reefkv/wire"
 import { Config, Effect } from "effect"
 import { Flag } from "effect/cli"
 
@@ -27,7 +28,7 @@ export const dataVariables = /^REEFKV_(NODE|STORAGE)_DATA_DIR$/
 export const refuseVariables = (names: RegExp, why: string): Effect.Effect<void, ConfigProblems> =>
   Effect.suspend(() => {
     const problems = Object.keys(process.env)
-      .filter((name) => names.test(name) && name !== insecureVariable)
+      .filter((name) => names.test(name) && name !== insecureVariable && !isServiceVariable(name, process.env[name]))
       .map((name) => `${name} would be ignored: ${why}. Unset the variable`)
     return problems.length === 0 ? Effect.void : Effect.fail(new ConfigProblems({ problems }))
   })

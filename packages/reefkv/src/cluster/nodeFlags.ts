@@ -3,7 +3,7 @@ import { resolve } from "node:path"
 import { isDenied } from "@reefkv/base"
 import { checkOptions, wrongPemText } from "@reefkv/client"
 import { errorIn, shown } from "@reefkv/database"
-import { unprotectedAddress, unprotectedText } from "@reefkv/wire"
+import { isServiceVariable, unprotectedAddress, unprotectedText } from "@reefkv/wire"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
 import type { ClusterOptions } from "./ClusterOptions.ts"
 import type { NodeFlags } from "./messages.ts"
@@ -106,6 +106,7 @@ const refuseSecurityVariables = (flags: NodeFlags): void => {
   for (const variable of variableNames()) {
     const key = /^REEFKV_SECURITY_(.+)/.exec(variable)?.[1]?.toLowerCase().replaceAll("_", "-")
     if (key === undefined || key === "insecure" || `security.${key}` in flags) continue
+    if (isServiceVariable(variable, process.env[variable])) continue
     throw invalid(`${variable} would be ignored. Pass its value in the option tls or settings, or unset the variable`)
   }
 }

@@ -4,7 +4,7 @@
  * value. A flag overrides the environment, the environment overrides the file, and the file overrides the default.
  */
 
-import { wrapWords } from "@reefkv/wire"
+import { isServiceVariable, wrapWords } from "@reefkv/wire"
 import { Effect, Result, Schema } from "effect"
 import type { Given, Key } from "./key.ts"
 import { planOfKeys } from "./memoryKeys.ts"
@@ -29,7 +29,12 @@ export interface Sources {
 }
 
 export class ConfigProblems extends Schema.TaggedError<ConfigProblems>()("ConfigProblems", {
-  problems: Schema.Array(Schema.String)
+  problems: Schema.Array(Schema.String),
+  /**
+   * True if the settings may be right, and only a file or the credentials that they name cannot be used at the moment.
+   * The process then does not exit with 2, after which a service manager would never start it again.
+   */
+  mayPass: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message(): string {
     return this.problems.join("\n")
@@ -88,6 +93,7 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   readEnv(table, sources, written, problems)
   readFlags(table, sources, written, problems)
 
+  let missingFiles = 0
   const unitWarnings: Array<string> = []
   const defaults = new Map<string, string>()
   const values: Record<string, Record<string, unknown>> = {}
@@ -103,7 +109,9 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
       const subject = `${name} (${found?.where ?? "default"})`
       const missingUnit = spec.missingUnit?.(given.trim())
       if (Result.isFailure(decodedKey)) {
-        problems.push(`${subject}: ${decodedKey.failure}${missingUnit === undefined ? "" : `. It ${missingUnit}`}`)
+        const { isOfFile, problem } = decodedKey.failure
+        if (isOfFile) missingFiles++
+        problems.push(`${subject}: ${problem}${missingUnit === undefined ? "" : `. It ${missingUnit}`}`)
         continue
       }
       decoded[key] = decodedKey.success
@@ -113,7 +121,7 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   }
   const unused = unusedValues(written, defaults, sources.env?.["REEFKV_BACKUP_KEY"] !== undefined)
   problems.push(...unused.problems)
-  if (problems.length > 0) return yield* new ConfigProblems({ problems })
+  if (problems.length > 0) return yield* new ConfigProblems({ problems, mayPass: missingFiles === problems.length })
   const givenIn = (section: string): Given =>
     Object.fromEntries(Object.entries(values[section]!).filter(([key]) => written.has(keyName(section, key))))
   const all = Object.fromEntries(Object.keys(table).map((section) => [section, givenIn(section)]))
@@ -123,15 +131,18 @@ export const decodeAndAdjust = Effect.fnUntraced(function* <T extends Table>(tab
   return { values: values as Values<T>, adjustments, written: written as ReadonlyMap<string, Written> }
 })
 
-const decodeKey = (key: Key<unknown>, text: string, file: string | undefined): Result.Result<unknown, string> => {
-  const problem = `expected ${key.expects}, got "${text}"`
+const decodeKey = (key: Key<unknown>, text: string, file: string | undefined) => {
+  const invalid = { problem: `expected ${key.expects}, got "${text}"`, isOfFile: false }
   return Result.flatMap(
     Result.try({
       try: () => key.locate?.(text.trim(), file) ?? text,
       // For a plain word, the error only lists the valid choices, as it does for any other key.
-      catch: (error) => (/^[a-z]*$/i.test(text) ? problem : `"${text}" cannot be used: ${(error as Error).message}`)
+      catch: (error) =>
+        /^[a-z]*$/i.test(text)
+          ? invalid
+          : { problem: `"${text}" cannot be used: ${(error as Error).message}`, isOfFile: true }
     }),
-    (located) => Result.mapError(Schema.decodeUnknownResult(key.schema)(located), () => problem)
+    (located) => Result.mapError(Schema.decodeUnknownResult(key.schema)(located), () => invalid)
   )
 }
 
@@ -212,6 +223,7 @@ const readEnv = (table: Table, { env }: Sources, written: Map<string, Written>, 
   const byVariable = new Map([...names(table)].map(([name, variable]) => [variable, name]))
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith(envPrefix) || value === undefined || othersVariables.has(variable)) continue
+    if (isServiceVariable(variable, value)) continue
     const name = byVariable.get(variable)
     if (name === undefined)
       problems.push(`environment: unknown variable ${variable}${suggestion(variable, byVariable.keys())}`)
