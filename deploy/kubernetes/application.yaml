@@ -32,6 +32,30 @@ spec:
   selector:
     matchLabels: { app: guestbook }
 ---
+# Without this policy, a rolling update ignores that budget.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: { name: guestbook }
+spec:
+  paramKind: { apiVersion: policy/v1, kind: PodDisruptionBudget }
+  matchConstraints:
+    resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods] }]
+    objectSelector: { matchLabels: { app: guestbook } }
+  validations:
+    - message: too few other pods are ready
+      expression: >-
+        !request.userInfo.username.endsWith(':statefulset-controller') || params.status.currentHealthy == 0 ||
+        params.status.currentHealthy - params.status.desiredHealthy >=
+        oldObject.status.?conditions.orValue([]).filter(c, c.type == 'Ready' && c.status == 'True').size()
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: { name: guestbook }
+spec:
+  policyName: guestbook
+  paramRef: { name: guestbook, parameterNotFoundAction: Allow }
+  validationActions: [Deny]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -40,7 +64,7 @@ spec:
   serviceName: guestbook-peers
   # After `kubectl scale`, write its number here. Without this line, an apply would leave one pod.
   replicas: 3
-  # In order, the first pod would wait for peers that start only when it is ready. Updates still go pod by pod.
+  # In order, the first pod would wait for peers that start only when it is ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: guestbook }
@@ -100,7 +124,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
-            # Requests still arrive for a moment after the pod has left the service. Needs Kubernetes 1.30.
+            # Requests still arrive for a moment after the pod has left the service.
             preStop:
               sleep: { seconds: 5 }
           resources:

@@ -23,6 +23,30 @@ spec:
   selector:
     matchLabels: { app: reefkv }
 ---
+# Without this policy, a rolling update ignores that budget.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: { name: reefkv }
+spec:
+  paramKind: { apiVersion: policy/v1, kind: PodDisruptionBudget }
+  matchConstraints:
+    resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods] }]
+    objectSelector: { matchLabels: { app: reefkv } }
+  validations:
+    - message: too few other pods are ready
+      expression: >-
+        !request.userInfo.username.endsWith(':statefulset-controller') || params.status.currentHealthy == 0 ||
+        params.status.currentHealthy - params.status.desiredHealthy >=
+        oldObject.status.?conditions.orValue([]).filter(c, c.type == 'Ready' && c.status == 'True').size()
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: { name: reefkv }
+spec:
+  policyName: reefkv
+  paramRef: { name: reefkv, parameterNotFoundAction: Allow }
+  validationActions: [Deny]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -31,7 +55,7 @@ spec:
   serviceName: reefkv
   # After `kubectl scale`, write its number here. Without this line, an apply would leave one pod.
   replicas: 3
-  # In order, the first pod would wait for peers that start only when it is ready. Updates still go pod by pod.
+  # In order, the first pod would wait for peers that start only when it is ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: reefkv }
@@ -41,8 +65,6 @@ spec:
     spec:
       # A node hands over what it holds before it exits.
       terminationGracePeriodSeconds: 90
-      # Kubernetes would add variables such as REEFKV_PORT for the services of the namespace.
-      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

@@ -79,7 +79,9 @@ export const startControlPlane = async (cleanup: AsyncDisposableStack) => {
   )
   start("kube-controller-manager", {
     kubeconfig: at("kubeconfig"),
-    controllers: "statefulset,serviceaccount",
+    controllers: "statefulset,serviceaccount,disruption",
+    // As in real clusters, each controller has its own user. The manifests' policy names one.
+    "use-service-account-credentials": "true",
     "leader-elect": "false",
     "secure-port": "0"
   })

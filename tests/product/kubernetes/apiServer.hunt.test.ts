@@ -50,6 +50,71 @@ describe.if(canInstall)("a real API server", () => {
     )
 
     test(
+      "updates a pod only if the others keep the quorum, or if none is ready",
+      async () => {
+        const { awaitText, run } = await restricted(`${name}-updated`)
+        const pod = (ordinal: number) => `pod ${setName}-${ordinal}`
+        const imageOf = (ordinal: number) =>
+          `get ${pod(ordinal)} --ignore-not-found --output=jsonpath={.spec.containers[0].image}`
+        const deployTag = (tag: string) => run(deploy, text.replace(/image: \w+$/m, `$&:${tag}`))
+        /** Reports in the place of the kubelet. */
+        const report = (ordinal: number, ready: "True" | "False") => {
+          const status = { phase: "Running", conditions: [{ type: "Ready", status: ready }] }
+          return run(`patch ${pod(ordinal)} --subresource=status --patch=${JSON.stringify({ status })}`)
+        }
+        const becomeReady = async (tag: string, ordinals: ReadonlyArray<number>) => {
+          for (const ordinal of ordinals) {
+            await awaitText(imageOf(ordinal), `:${tag}`)
+            await report(ordinal, "True")
+          }
+        }
+        const awaitHealthy = (count: number) =>
+          awaitText("get poddisruptionbudgets --output=jsonpath={.items[0].status.currentHealthy}", `${count}`)
+        const awaitRefusal = (ordinal: number) =>
+          awaitText("get events", `"${setName}-${ordinal}" is forbidden: ValidatingAdmissionPolicy`)
+
+        // All pods start together, and a first deploy that never becomes ready can be corrected.
+        await deployTag("broken")
+        await awaitText(imageOf(2), ":broken")
+        await deployTag("a")
+        await awaitText(imageOf(2), ":a")
+        for (const ordinal of [1, 0]) await run(`delete ${pod(ordinal)}`)
+        await becomeReady("a", [2, 1, 0])
+
+        // The controller itself would ignore that pod 0 is down.
+        await report(0, "False")
+        await awaitHealthy(2)
+        await deployTag("b")
+        await awaitRefusal(2)
+        expect(await run(imageOf(2))).toEndWith(":a")
+        await run(`delete ${pod(0)}`)
+        await becomeReady("b", [0])
+
+        // Pod 0 fails in the middle of the update, and recovers.
+        await awaitText(imageOf(2), ":b")
+        await report(0, "False")
+        await report(2, "True")
+        await awaitRefusal(1)
+        expect(await run(imageOf(1))).toEndWith(":a")
+        await report(0, "True")
+        await becomeReady("b", [1])
+
+        // A version that does not become ready is replaced.
+        await deployTag("broken")
+        await awaitText(imageOf(2), ":broken")
+        await deployTag("c")
+        await becomeReady("c", [2, 1, 0])
+
+        await awaitHealthy(3)
+        await run(`scale statefulset ${setName} --replicas=0`)
+        await awaitCondition("all pods are gone", async () => (await run("get pods")) === "" || undefined)
+        await run(`scale statefulset ${setName} --replicas=3`)
+        await becomeReady("c", [2, 1, 0])
+      },
+      timeoutMs
+    )
+
+    test(
       "keeps three pods if a plain apply replaces a manifest without the restrictions",
       async () => {
         const { awaitText, replicas, run } = await restricted(`${name}-upgraded`)

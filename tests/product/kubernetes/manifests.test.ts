@@ -1,11 +1,13 @@
 /** The manifests agree with the published schema of Kubernetes, and with each other. */
 import { describe, expect, test } from "bun:test"
+import { ValidatingAdmissionPolicy } from "kubernetes-models/admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy"
+import { ValidatingAdmissionPolicyBinding } from "kubernetes-models/admissionregistration.k8s.io/v1/ValidatingAdmissionPolicyBinding"
 import { StatefulSet } from "kubernetes-models/apps/v1/StatefulSet"
 import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBudget"
 import { Service } from "kubernetes-models/v1/Service"
 import { manifestNames, readManifest } from "./manifests.ts"
 
-const models = [StatefulSet, PodDisruptionBudget, Service]
+const models = [StatefulSet, PodDisruptionBudget, Service, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding]
 
 const problemOf = (object: { readonly kind: string }): string | undefined => {
   const Model = models.find(({ kind }) => kind === object.kind)
@@ -52,6 +54,20 @@ describe.each([...manifestNames])("%s.yaml", (name) => {
     for (const { spec } of services) expect(spec?.selector).toEqual(labels)
     expect(objects.find(({ kind }) => kind === "PodDisruptionBudget")).toMatchObject({
       spec: { maxUnavailable: 1, selector: { matchLabels: labels } }
+    })
+  })
+
+  test("binds its pods to that budget in a rolling update, before the StatefulSet changes", () => {
+    const before = objects.slice(0, objects.indexOf(set))
+    const [budget, policy, binding] = before.slice(-3)
+    expect(policy.spec).toMatchObject({
+      paramKind: { kind: budget.kind },
+      matchConstraints: { objectSelector: budget.spec.selector }
+    })
+    expect(binding.spec).toMatchObject({
+      policyName: policy.metadata.name,
+      paramRef: { name: budget.metadata.name },
+      validationActions: ["Deny"]
     })
   })
 })
