@@ -136,7 +136,7 @@ test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 1))(
   timeoutMs
 )
 
-test.each(sampleOf([[{}], [{ restoreIfEmpty: true }], [{ durable: true }]] as const, (_, at) => at === 1))(
+test.each(sampleOf([[{ restoreIfEmpty: true }], [{ durable: true }]] as const, (_, at) => at === 0))(
   "an older copy of the store does not continue the archive, and the right one does: %j",
   async (options) => {
     using world = makeWorld(options)
@@ -149,7 +149,7 @@ test.each(sampleOf([[{}], [{ restoreIfEmpty: true }], [{ durable: true }]] as co
     const objects = world.objects()
     await world.session(async (db) => {
       expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
-      if (Object.keys(options).length > 0) expect(await failureOf(db.in(orders).put([1], "new"))).toMatchObject(damaged)
+      expect(await failureOf(db.in(orders).put([1], "new"))).toMatchObject(damaged)
     })
     expect(world.events.filter((type) => type === "damaged")).toHaveLength(1)
     expect(world.objects()).toEqual(objects)

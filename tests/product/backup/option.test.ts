@@ -150,11 +150,9 @@ test(
       closed: expect.stringContaining("may lack acknowledged writes")
     })
     expect(await visit("db", { ...backup, key: "cd".repeat(32) })).toEqual(refused(/encrypted/))
-    {
-      await using other = await open(files.at("other"))
-      await order(other)
-    }
-    expect(await visit("other", backup)).toEqual(refused(/is the archive of another database/))
+    rmSync(backup.to, { recursive: true })
+    expect((await visit("other", backup)).problem).toBeUndefined()
+    expect(await visit("db", backup)).toEqual(refused(/is the archive of another database/))
     rmSync(backup.to, { recursive: true })
     expect((await visit("db", backup)).told[0]).toMatch(/^backup-gap: .* has lost the backup of this database/)
   },

@@ -33,7 +33,10 @@ test(
     await write(openIn(files, "volume"), "first")
     await (await open(files.at("opened"))).close()
     for (const name of ["absent", "opened", ":memory:"])
-      await expect(openIn(files, name)).rejects.toMatchObject(refused("is new and empty, but its archive"))
+      await expect(openIn(files, name)).rejects.toMatchObject({
+        ...refused("is new and empty, but its archive"),
+        code: "behind-archive"
+      })
     expect(existsSync(files.at("absent"))).toBe(false)
     {
       await using db = await open(files.at("opened"))

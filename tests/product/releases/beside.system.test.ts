@@ -1,6 +1,6 @@
 /** A program of the previous release and one of today share a directory, with its queues, locks, backfills and backup. */
 import { describe, expect, test } from "bun:test"
-import { mkdtempDisposableSync } from "node:fs"
+import { cpSync, mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as today from "../../../packages/reefkv/src/index.ts"
@@ -168,6 +168,29 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
       await using copy = await today.open()
       await copy.restore(to)
       expect([await copy.add(["visits"], 1n), await owner.add(["visits"], 1n)]).toEqual([8n, 8n])
+    },
+    timeoutMs
+  )
+
+  test(
+    "a directory that has served behind its archive in the release keeps serving, and one that has not is refused",
+    async () => {
+      using folder = newFolder()
+      const at = (name: string) => join(folder.path, name)
+      const released = await codeOf(version)
+      const visit = async (code, name: string, more = { backup: { to: at("archive") } }) => {
+        await using db = await code.open(at(name), { ...more, ...quiet })
+        await db.add(["visits"], 1n)
+      }
+      await visit(released, "original")
+      for (const name of ["served", "unused"]) cpSync(at("original"), at(name), { recursive: true })
+      await visit(released, "original")
+      await visit(released, "seeded", {})
+      for (const name of ["served", "seeded"])
+        for (const code of [released, today, today])
+          await expect(visit(code, name)).rejects.toThrow("may lack acknowledged writes")
+      await expect(visit(today, "unused")).rejects.toMatchObject({ code: "behind-archive" })
+      await visit(today, "original")
     },
     timeoutMs
   )
