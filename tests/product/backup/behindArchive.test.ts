@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statS
 import { join } from "node:path"
 import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"
@@ -124,6 +125,13 @@ const stories: Record<string, [cause: string, story: (world: World) => Promise<u
       await olderCopy(world)
     }
   ],
+  "a copy whose original has started again, and has not closed": [
+    "older copy",
+    async (world) => {
+      await olderCopy(world, () => {})
+      rmSync(join(world.to, "closed"), { recursive: true })
+    }
+  ],
   "an older copy whose original was displaced": [
     "older copy",
     async (world) => {
@@ -155,7 +163,7 @@ const stories: Record<string, [cause: string, story: (world: World) => Promise<u
   ]
 }
 
-test.each(Object.keys(stories))(
+test.each(sampleOf(Object.keys(stories), (name) => !/closed directory|manual backup|was displaced|not closed|encrypted|once started/.test(name)))(
   "%s is refused at each start, and keeps its data for a new archive",
   async (name) => {
     await using world = makeWorld()
@@ -220,10 +228,9 @@ test(
   "a database whose own copy takes the archive while it runs admits a second process, and serves after a restart",
   async () => {
     await using world = makeWorld()
-    await world.run("db")
-    world.copy("db", "twin")
     const db = await world.start("db")
-    await pause(2_000)
+    await order(db).then(db.flushBackup)
+    world.copy("db", "twin")
     await world.run("twin")
     await world.expectLoud("db")
     await expect(db.close()).rejects.toThrow("may lack acknowledged writes")
@@ -250,6 +257,43 @@ test(
     })
     for (const name of ["killed", "late", "late"]) await world.expectLoud(name)
     await expect(world.start("late", { to: world.at("elsewhere") })).rejects.toMatchObject(behind("never used"))
+  },
+  timeoutMs
+)
+
+test(
+  "a copy that lacks only a start and a close of its original continues the archive with its unsent write",
+  async () => {
+    await using world = makeWorld()
+    await world.run("db")
+    world.copy("db", "copy")
+    {
+      await using script = await open(world.at("copy"), { onEvent() {} })
+      await order(script)
+    }
+    await world.run("db", () => {})
+    await world.run("copy")
+    expect(await world.archived()).toBe(3)
+    await expect(world.start("db")).rejects.toMatchObject(behind("older copy"))
+  },
+  timeoutMs
+)
+
+test.each(["new", "seeded", "copied"])(
+  "of two %s directories that start at the same time, one serves, and the other stays refused",
+  async (kind) => {
+    await using world = makeWorld()
+    const names = ["a", "b"]
+    if (kind === "copied") await world.run("a").then(() => world.copy("a", "b"))
+    if (kind === "seeded") for (const name of names) await world.seed(name)
+    const starts = await Promise.allSettled(names.map((name) => world.start(name)))
+    const winners = starts.flatMap(({ value }) => value ?? [])
+    for (const db of winners) await order(db).then(() => db.close())
+    expect(starts.flatMap(({ reason }) => reason?.code ?? [])).toEqual(["behind-archive"])
+    const loser = names[starts.findIndex(({ status }) => status === "rejected")]
+    await expect(world.start(loser)).rejects.toMatchObject({ code: "behind-archive" })
+    if (kind === "new")
+      await world.run(loser, async (db) => expect((await look(db)).rows).toBe(1), { restoreIfEmpty: true })
   },
   timeoutMs
 )

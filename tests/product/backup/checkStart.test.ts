@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { checkStart, logName, makeMemoryArchive, readTimeline, restoreAt, runWriter } from "@reefkv/backup"
 import { Clock, Effect, Fiber, Latch, Stream } from "effect"
-import { dayMs, inWorld, keysAt, openStore, type Store, startWriter, viewOf } from "../writerWorld.ts"
+import { dayMs, gated, inWorld, keysAt, openStore, type Store, startWriter, viewOf } from "../writerWorld.ts"
 
 const timeoutMs = 120_000
 
@@ -105,6 +105,25 @@ test(
       if (!isKilled) expect(killAt).toBeGreaterThan(20)
       yield* store.close
     }
+  }),
+  timeoutMs
+)
+
+test(
+  "a first base that is not complete keeps other databases out, until it is abandoned",
+  inWorld(function* ({ archive, skip, store }) {
+    const writer = yield* startWriter(
+      store,
+      gated(archive, (name) => name.endsWith("manifest.json"))
+    )
+    const [empty, seeded] = [yield* openStore(), yield* openStore()]
+    yield* seeded.write({ seed: "1" })
+    yield* Effect.sleep(1_000)
+    yield* writer.close
+    const starts = Effect.forEach([store, empty, seeded], ({ endpoint }) => startOf(endpoint, archive))
+    expect(yield* starts).toEqual(["current", "behind-archive", "behind-archive"])
+    yield* skip(2 * 3_600_000)
+    expect(yield* starts).toEqual(["current", "current", "current"])
   }),
   timeoutMs
 )

@@ -1,5 +1,6 @@
 /** The writer moves with the owner of a directory and with the leader of the schedulers, and its absence is noticed. */
 import { expect, test } from "bun:test"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { open } from "../../../packages/reefkv/src/index.ts"
@@ -66,6 +67,14 @@ test(
       await order(alone)
     }
     const peers = freeAddresses(3)
+    cpSync(programs.at("a"), programs.at("older"), { recursive: true })
+    {
+      await using alone = await open(programs.at("a"), { backup })
+      await alone.raw.put("newer", "1")
+    }
+    const grown = open(programs.at("older"), { backup, cluster: { host: peers[0], peers: peers[0] }, onEvent() {} })
+    await expect(grown).rejects.toMatchObject({ reason: "refused", code: "behind-archive" })
+    await (await open(programs.at("older"), { onEvent() {} })).close()
     const node = (i, ...more) =>
       programs.reefkv(["node", "--data", `${i}`, "--host", peers[i], "--peers", peers.join(), ...more], {
         REEFKV_BACKUP_KEY: key

@@ -14,6 +14,7 @@ import { BackupError, codeOf, isDamage } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { readHandoverRecord } from "../handover/HandoverRecord.ts"
+import { findAbandonedAtMs } from "../log/firstBase.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { readLogObject } from "../log/readLog.ts"
 import { findPlace, type InLog, type Refused } from "../writer/findPlace.ts"
@@ -24,7 +25,7 @@ import { hasMarks, type Marks } from "../writer/marks.ts"
 import { hasServed } from "../writer/servedMark.ts"
 import { contentOf, decodeRestored } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
-import { checkNewDatabase } from "./newDatabase.ts"
+import { besideFirstBase, checkNewDatabase, refusalText } from "./newDatabase.ts"
 
 /** How long a database with data waits for its archive at its start. */
 export const startWaitMsMax = 3_000
@@ -41,8 +42,6 @@ export type Start = "current" | "unconfirmed"
 
 type Parts = Pick<WriterParts, "archive" | "endpoint">
 type Finding = Start | BackupError
-
-const refusalText = "does not start, because"
 
 const behind = ({ archive, endpoint: { noun } }: Parts, cause: string): BackupError => {
   const target =
@@ -116,13 +115,12 @@ const judgeRefused = Effect.fnUntraced(function* (
   if (marks.highestClaim(last.log) > last.number && !hasPosition) return "unconfirmed"
   if (marks.isInHandovers && (yield* readHandoverRecord(endpoint))?.log === last.log)
     return leavingHandovers(archive, "another database has held the archive after this one")
-  // A log without a base has nothing to restore.
-  if (damage === undefined && timeline?.bases.length === 0) return "unconfirmed"
-  if (yield* isOlderCopy(parts, marks, last)) {
-    if (report !== undefined && showsServiceBehind(report, last)) return "unconfirmed"
-    return behind(parts, `it is an older copy: its archive ${archive.name} has later changes`)
-  }
-  if (hasUsed || marks.knows(last.log)) return "unconfirmed"
+  const isOlder = yield* isOlderCopy(parts, marks, last)
+  const mayServe = isOlder ? report !== undefined && showsServiceBehind(report, last) : hasUsed || marks.knows(last.log)
+  if (mayServe) return "unconfirmed"
+  if (damage === undefined && timeline?.bases.length === 0)
+    return besideFirstBase(archive, endpoint.noun, yield* findAbandonedAtMs(archive, timeline))
+  if (isOlder) return behind(parts, `it is an older copy: its archive ${archive.name} has later changes`)
   const restored = decodeRestored(marks.restoredText(last.log))
   if (restored === undefined) return neverUsed(parts)
   // The copy lacks nothing. Its writer refuses the archive only because a container holds it.

@@ -4,20 +4,44 @@
  */
 
 import { hasDatabase, hasStage } from "@reefkv/embedded/tools"
-import { Effect, Result } from "effect"
+import { Clock, Effect, Result } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
+import { findAbandonedAtMs } from "../log/firstBase.ts"
+import { timeText } from "../log/Timeline.ts"
 import { findLog, isManualBackup } from "../replay/chooseSource.ts"
 import { isNew } from "../replay/restoreIfEmpty.ts"
 
 const repeatsMax = 2
 
-/** A log without a base backup has nothing to restore, and the writer decides whether it may be replaced. */
-const hasData = Effect.fnUntraced(function* (archive: Archive) {
+/** The words by which a refusal of a start is recognized in a status report. */
+export const refusalText = "does not start, because"
+
+/** Refuses a database beside a log that has no base yet, and whose writer may still complete it. */
+export const besideFirstBase = ({ name }: Archive, noun: BackupEndpoint["noun"], abandonedAtMs: number) =>
+  new BackupError({
+    code: "behind-archive",
+    message: `this ${noun} ${refusalText} another database has begun a backup in ${name}, which cannot be restored yet. Name a new archive. If that database writes nothing more, a start after ${timeText(abandonedAtMs)} replaces its backup`
+  })
+
+const besideData = ({ name }: Archive, noun: BackupEndpoint["noun"]) => {
+  // `ctl restore` needs a running cluster.
+  const how = noun === "cluster" ? "with the option restoreIfEmpty" : "first with `reefkv ctl restore`"
+  return new BackupError({
+    code: "behind-archive",
+    message: `this ${noun} is new and empty, but its archive ${name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`
+  })
+}
+
+/** Returns the refusal of a new database, or undefined if the archive is empty or abandoned. */
+const findRefusal = Effect.fnUntraced(function* (archive: Archive, noun: BackupEndpoint["noun"]) {
   const log = yield* findLog(archive)
-  return log === undefined ? yield* isManualBackup(archive) : log.damage !== undefined || log.timeline.bases.length > 0
+  if (log === undefined) return (yield* isManualBackup(archive)) ? besideData(archive, noun) : undefined
+  if (log.damage !== undefined || log.timeline.bases.length > 0) return besideData(archive, noun)
+  const abandonedAtMs = yield* findAbandonedAtMs(archive, log.timeline)
+  return (yield* Clock.currentTimeMillis) < abandonedAtMs ? besideFirstBase(archive, noun, abandonedAtMs) : undefined
 })
 
 /**
@@ -31,8 +55,8 @@ const refuseBesideData = Effect.fnUntraced(function* <E>(
   noun: BackupEndpoint["noun"] = "database"
 ) {
   if (!(yield* isStillNew)) return false
-  const found = yield* Effect.result(hasData(archive))
-  if (Result.isSuccess(found) && !found.success) return true
+  const found = yield* Effect.result(findRefusal(archive, noun))
+  if (Result.isSuccess(found) && found.success === undefined) return true
   if (!(yield* isStillNew)) return false
   if (Result.isFailure(found)) {
     const { failure } = found
@@ -40,12 +64,7 @@ const refuseBesideData = Effect.fnUntraced(function* <E>(
     const message = `a new ${noun} opens only if its archive is known to be empty: ${failure.message}`
     return yield* new BackupError({ message, code: codeOf(failure), ...(isAway && { reason: "unavailable" }) })
   }
-  // `ctl restore` needs a running cluster.
-  const how = noun === "cluster" ? "with the option restoreIfEmpty" : "first with `reefkv ctl restore`"
-  return yield* new BackupError({
-    code: "behind-archive",
-    message: `this ${noun} is new and empty, but its archive ${archive.name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`
-  })
+  return yield* found.success ?? besideData(archive, noun)
 })
 
 /** Call it before the store opens, so that a refusal creates no directory. Returns true if it has checked the archive. */

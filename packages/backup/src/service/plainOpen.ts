@@ -1,14 +1,16 @@
 /** Applies the check of a start (checkStart.ts) to `open` with the option `backup`, but without `restoreIfEmpty`. */
 
-import type { EmbeddedStore } from "@reefkv/embedded"
-import { Effect } from "effect"
+import { type EmbeddedStore, handoverRecordName } from "@reefkv/embedded"
+import { messageOf } from "@reefkv/wire"
+import { Effect, Option } from "effect"
 import type { Archive } from "../archive/Archive.ts"
+import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
 import { readMarks } from "../writer/marks.ts"
 import { recordServing } from "../writer/servedMark.ts"
 import { checkStart } from "./checkStart.ts"
-import { readReports } from "./reportFiles.ts"
+import { forgetReport, readReports } from "./reportFiles.ts"
 
 const repeatsMax = 2
 const ownerMsMax = 1_000
@@ -52,3 +54,42 @@ export const checkPlainOpen = Effect.fnUntraced(
     () => Effect.succeed(false)
   )
 )
+
+/**
+ * Repeats the check after the writer has failed to create its first log object. Of two databases that have passed the
+ * check at the same time, only one can create that object. The reports are ignored, because they are this start's.
+ */
+export const recheckPlainOpen = Effect.fnUntraced(function* (
+  endpoint: BackupEndpoint,
+  archive: Archive,
+  msMax: number
+) {
+  const check = Effect.timeoutOption(checkStart(endpoint, archive), msMax)
+  // Any other failure is the writer's to report.
+  const start = yield* Effect.catchIf(
+    check,
+    ({ code }) => code !== "behind-archive",
+    () => Effect.succeedNone
+  )
+  if (Option.contains(start, "unconfirmed")) yield* recordServing(endpoint, archive)
+})
+
+/**
+ * Removes what the writer of a refused start has left, after that writer has stopped. Its report would show that the
+ * database has served, and its claim in a log that was never created would keep an empty database from counting as new.
+ */
+export const forgetRefusedStart = Effect.fnUntraced(function* (
+  { records }: BackupEndpoint,
+  archive: Archive,
+  directory: string | undefined
+) {
+  const all = yield* records.list("log/")
+  if (all.every(({ name, text }) => name.includes("/run/") && text === "1"))
+    yield* records.update({ remove: all.map(({ name }) => name) })
+  // Without its report, a directory of handovers would accept the writes of scripts.
+  if (directory === undefined || all.some(({ name }) => name === handoverRecordName)) return
+  yield* Effect.try({
+    try: () => forgetReport(directory, archive.name),
+    catch: (cause) => new BackupError({ message: `${directory}: ${messageOf(cause)}` })
+  })
+})

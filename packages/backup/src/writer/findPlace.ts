@@ -9,12 +9,14 @@ import { findTimeline, isDamage } from "../log/findTimeline.ts"
 import { findAbandonedAtMs } from "../log/firstBase.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { findLastNumber, readLogObject } from "../log/readLog.ts"
-import { basesPrefix, readTimeline, type Timeline } from "../log/Timeline.ts"
+import { basesPrefix, readTimeline, readTimelineAt, type Timeline } from "../log/Timeline.ts"
+import { hasCloseRecord } from "../ownership/closeRecord.ts"
 import type { WriterParts } from "./LogAppender.ts"
 import { hasPrefix } from "./losses.ts"
+import { findLostCommit } from "./lostCommits.ts"
 import { type Marks, readMarks } from "./marks.ts"
 import type { Takeover, TenureHooks } from "./TenureHooks.ts"
-import { planTakeover } from "./takeover.ts"
+import { contentOf, planTakeover } from "./takeover.ts"
 import { Fenced, type WriterError } from "./WriterError.ts"
 
 type Parts = Pick<WriterParts, "archive" | "endpoint">
@@ -118,6 +120,21 @@ const withoutLog = Effect.fnUntraced(function* (parts: Parts, marks: Marks): Eff
   return { type: "begin", hasBases, hasLost }
 })
 
+/**
+ * True if the database is a copy after which its original has only started and closed. Each start adds a log object, so
+ * the copy has no claim of the last one, although it lacks nothing. An original that has not closed may still serve.
+ */
+const lacksOnlyStarts = Effect.fnUntraced(function* (parts: Parts, marks: Marks, timeline: Timeline) {
+  const { archive, endpoint } = parts
+  const { last } = timeline
+  const claimed = marks.highestClaim(last.log)
+  if (last.cluster !== String(endpoint.clusterId) || marks.isInHandovers) return false
+  if (claimed === 0 || claimed >= last.number || !(yield* hasCloseRecord(archive, last))) return false
+  const own = yield* Effect.catchIf(readTimelineAt(archive, claimed), isDamage, () => Effect.undefined)
+  if (own === undefined || !marks.hasClaimed(own.last) || contentOf(own) !== contentOf(timeline)) return false
+  return (yield* findLostCommit(parts, marks, own, marks.untilTsAfter(own.last))) === undefined
+})
+
 const inLog = Effect.fnUntraced(function* (
   parts: Parts,
   marks: Marks,
@@ -152,6 +169,11 @@ const inLog = Effect.fnUntraced(function* (
   if (!hasClaim && !isCut && takeover === undefined) {
     if (claimed > number) yield* failIfOvertaken(parts, last)
     if (damage !== undefined) return refuse(`${damage}. Put that object back, or name another archive`)
+    if (isSameKeyspace && tenure === undefined && timeline && (yield* lacksOnlyStarts(parts, marks, timeline))) {
+      // The copy's unsent commits can be older than the end of the log, so it needs a new base.
+      const gap: Takeover = { type: "gap", reason: `a copy of the ${noun} has taken over the archive` }
+      return { type: "continue", last, intact: timeline, timeline, hasClaim, takeover: gap }
+    }
     const isRelated = isSameKeyspace && (last.cluster === String(endpoint.clusterId) || marks.knows(last.log))
     const what = isRelated
       ? `has changes that this ${noun} lacks: the ${noun} is an older copy, or a restored one has taken over the archive`

@@ -14,6 +14,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { expandHome } from "@reefkv/base"
+import { KvError } from "@reefkv/client"
 import { makeToolClient } from "@reefkv/embedded"
 import { finishJoining, inspectEmbedded, joinParts } from "@reefkv/embedded/tools"
 import { conversionProblem, Engine, readDirectoryMarker } from "@reefkv/engine"
@@ -56,22 +57,32 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
 })
 
 /**
- * A node writes without asking the archive. So a directory of handovers needs the same check as for a plain backup:
- * another database may have held the archive after it.
+ * Refuses a directory that is behind its archive before the conversion, so that it stays an embedded database. The
+ * cluster's own start checks an empty database, which may still be restored.
  */
-const checkLeavesHandovers = Effect.fnUntraced(function* (values: NodeValues, directory: string) {
+const checkArchive = Effect.fnUntraced(function* (
+  values: NodeValues,
+  directory: string,
+  { isInHandovers }: { readonly isInHandovers: boolean }
+) {
   const archive = yield* backupArchive(values.backup)
   if (archive === undefined) {
+    if (!isInHandovers) return
     return yield* problem(
       `backup.to: ${directory} has a backup with restoreIfEmpty or durable, so another database may have newer data. Give the node that archive. If the backup has ended, run \`reefkv ctl --data DIRECTORY backup ARCHIVE --forget\``
     )
   }
-  const { checkStart, embeddedEndpoint } = yield* loadBackups
+  const { checkPlainOpen, embeddedEndpoint, isNew } = yield* loadBackups
   const check = Effect.gen(function* () {
     const clients = yield* makeToolClient(directory, values.storage.engine)
-    yield* checkStart(yield* embeddedEndpoint(clients, clients.embedded), archive)
+    const endpoint = yield* embeddedEndpoint(clients, clients.embedded)
+    if (!(yield* isNew(endpoint))) yield* checkPlainOpen(endpoint, archive, clients.embedded, directory)
   })
-  yield* Effect.mapError(Effect.scoped(check), ({ message }) => directoryProblem(`${directory}: ${message}`))
+  yield* Effect.mapError(Effect.scoped(check), (error) =>
+    error._tag === "BackupError" && error.code === "behind-archive"
+      ? new KvError({ reason: "refused", code: error.code, message: `${directory}: ${error.message}` })
+      : directoryProblem(`${directory}: ${error.message}`)
+  )
 })
 
 /**
@@ -111,7 +122,7 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
       `node.peers: ${directory} has an embedded database, which cannot join an existing cluster. To create a cluster with its data, list ${address} too; to join, use an empty directory`
     )
   }
-  if (found.isInHandovers) yield* checkLeavesHandovers(values, directory)
+  yield* checkArchive(values, directory, found)
   const seatAt = (at: string) => ({ name: at, address: at })
   const waiting = Effect.gen(function* () {
     for (const other of [store.server.addr, store.server.statusAddr]) {
