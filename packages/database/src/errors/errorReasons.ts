@@ -114,7 +114,7 @@ export const kvErrorCodes: Readonly<Record<KvErrorCode, string>> = {
     "The `since` of a watch or the `timestamp` of a snapshot is from before a restore, or from before a durable database dropped commits that it had not acknowledged. A running watch gets it if a store has gone back to an earlier state.",
   "half-restored": "A restore of this database or keyspace is unfinished. Calls work again when it has finished.",
   "behind-archive":
-    "The database lacks data of the archive in its option `backup`: it is an older copy, or has never used that archive. Restore the archive, or keep this data and name a new archive.",
+    "The database lacks data of the archive in its option `backup`: it is an older copy, or has never used that archive. Restore the archive into a new database, or keep this data and name a new archive.",
   "range-deleted": "A range deletion of another TiKV client has removed watched keys.",
   "too-large":
     "A key, a value, a request or its reply exceeds a size limit of the stores, or a sort or a grouping exceeds its bound.",

@@ -20,7 +20,7 @@ export interface BackupOptions extends ArchiveAccess {
    * be read, or if a cluster or a database without this option has not closed it.
    * If several embedded databases have this option and one archive, only one of them accepts writes at a time.
    * The others wait until it has closed, and its writes stop 6 s into an outage of the archive. With a volume, leave
-   * this option out. A new database then refuses to open beside an archive that has data.
+   * this option out. A new database or an older copy then refuses to open beside an archive that has data.
    */
   readonly restoreIfEmpty?: boolean | undefined
   /**
