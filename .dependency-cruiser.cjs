@@ -227,6 +227,7 @@ const folderRules = [
     ["endpoint"],
     ["base"],
     ["log", "manual"],
+    ["ownership"],
     ["writer"],
     ["replay"],
     ["handover"],
