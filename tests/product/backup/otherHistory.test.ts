@@ -51,13 +51,19 @@ test("the archive gets the raw writes of a store whose files were put back, also
     const session = Effect.fnUntraced(function* (keys) {
       const store = yield* openStore({ directory })
       for (const key of keys) yield* store.raw.put(key, "1")
-      yield* (yield* startWriter(store, archive)).flush
+      const writer = yield* startWriter(store, archive)
+      yield* writer.flush
+      return writer.events.filter(({ type }) => type === "gap").map(({ message }) => message)
     }, Effect.scoped)
     yield* session(["old"])
     cpSync(files.at("db", "store"), copy, { recursive: true })
-    yield* session(Array(10).fill("undone"))
+    expect(yield* session(Array(10).fill("undone"))).toEqual([])
     putBack(copy, files.at("db", "store"))
-    yield* session(["early", ...Array(20).fill("late")])
+    const warnings = yield* session(["early", ...Array(20).fill("late")])
+    expect(warnings).toEqual([expect.stringContaining("may replace raw values by older ones")])
+    const before = yield* openStore()
+    yield* restoreAt(archive, before.endpoint, { at: Date.parse(/Restore to (.*) to get/.exec(warnings[0])[1]) })
+    expect(yield* before.raw.get("undone")).toBeDefined()
     const target = yield* openStore()
     yield* restoreAt(archive, target.endpoint)
     const keys = (yield* Stream.runCollect(target.raw.scan())).map(([key]) => String(Buffer.from(key)))

@@ -21,6 +21,8 @@ export interface RangeReading {
    * all keys.
    */
   readonly hasChangesOnly: boolean
+  /** See `Block.hasLostMark`. */
+  readonly hasLostMark?: boolean
   /**
    * Returns the position in the region's Raft log, or undefined if the range spans several regions. Call it after the
    * last chunk.
@@ -86,7 +88,7 @@ export const readRange = Effect.fnUntraced(function* (
     // rows.
     return first.failure.reason === "refused" && first.failure.code !== "damaged" ? inPages() : yield* first.failure
   }
-  const { hasChangesOnly } = first.success
+  const { hasChangesOnly, hasLostMark } = first.success
   let mark = markOf(first.success)
   let next: Effect.Effect<Block, KvError> | undefined = Effect.succeed(first.success)
   return {
@@ -100,6 +102,7 @@ export const readRange = Effect.fnUntraced(function* (
       return { bytes: block.items, count: block.count }
     }),
     hasChangesOnly,
+    hasLostMark,
     mark: () => mark
   }
 })

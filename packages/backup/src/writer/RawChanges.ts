@@ -22,8 +22,10 @@ import { BackupError } from "../common/BackupError.ts"
 import { isRaw } from "../common/Kind.ts"
 import { changes, type Pages } from "../common/pages.ts"
 import type { KindData } from "../endpoint/clusterData.ts"
+import { dateOf } from "../log/calendar.ts"
 import type { BaseEntry, RawBlock } from "../log/LogObject.ts"
 import { archivedKeys, expiredAsDeleted } from "../log/loggedChanges.ts"
+import { timeText } from "../log/Timeline.ts"
 import type { LogAppender, WriterParts } from "./LogAppender.ts"
 import { rawMarksName } from "./marks.ts"
 
@@ -62,6 +64,8 @@ export class RawChanges {
   /** The base with which the running pass compares. */
   private passBaseTs = 0n
   private savedText: string | undefined
+  /** True if the running pass has found a store that lacks writes from before a mark, and has not warned yet. */
+  private hasLostMark = false
 
   constructor(writer: WriterParts, log: LogAppender, data: KindData) {
     this.writer = writer
@@ -128,6 +132,7 @@ export class RawChanges {
     function* (base: BaseEntry, isWanted: (region: number) => boolean, output: RawOutput) {
       const { endpoint } = this.writer
       this.passBaseTs = base.timestamp
+      this.hasLostMark = false
       const known = new Map(this.parts.map((part) => [idOf(part), part]))
       const parts = regionPartsOf(endpoint.data.form, "raw", yield* endpoint.regions).map(
         ({ end, start }): Part => known.get(idOf({ start, end })) ?? { start, end }
@@ -166,7 +171,9 @@ export class RawChanges {
             )
             const differences = changes<BaseError | RangeDeleted>(live, now)
             for (let page = yield* differences; page !== undefined; page = yield* differences) {
-              if (page.length > 0) yield* send(data.kind, encodePage(page))
+              if (page.length === 0) continue
+              this.warnOfLoss()
+              yield* send(data.kind, encodePage(page))
             }
           })
           yield* Effect.scoped(compare)
@@ -177,6 +184,18 @@ export class RawChanges {
     },
     Effect.catchTag("RangeDeleted", () => new BackupError({ message: "a region has changed while it was read" }))
   )
+
+  /** Raw keys have no versions, so the writer cannot tell an older value from a new write, and must send both. */
+  private warnOfLoss(): void {
+    if (!this.hasLostMark) return
+    this.hasLostMark = false
+    const { archive, state } = this.writer
+    const until = timeText(dateOf(this.log.last, this.log.last.to))
+    state.emit(
+      "gap",
+      `a store has gone back to an earlier state, so the backup in ${archive.name} may replace raw values by older ones. Restore to ${until} to get the newer values`
+    )
+  }
 
   private get isBesideBase(): boolean {
     return this.log.runningBaseTs !== undefined || this.log.currentBase?.timestamp !== this.passBaseTs
@@ -189,7 +208,13 @@ export class RawChanges {
       const { mark } = part
       if (mark === undefined && part.crc32 === undefined) return { part, comparison: "differs" as const }
       const earlier = mark && { mark, timestamp: 0n, wantsRawChanges: true }
-      const { chunks, hasChangesOnly, mark: markNow } = yield* readRange(this.data, rangeOf(part), 0n, earlier)
+      const {
+        chunks,
+        hasChangesOnly,
+        hasLostMark,
+        mark: markNow
+      } = yield* readRange(this.data, rangeOf(part), 0n, earlier)
+      this.hasLostMark ||= hasLostMark === true
       if (hasChangesOnly) {
         let count = 0
         for (let chunk = yield* chunks; chunk !== undefined; chunk = yield* chunks) {

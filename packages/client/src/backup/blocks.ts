@@ -20,6 +20,8 @@ export interface Block {
   readonly mark: backuppb.RegionMark | undefined
   /** True if the store has proven that its data continues the history of the earlier backup's mark. */
   readonly continuesMark: boolean
+  /** True if the store has proven that it lacks log entries from before that mark, as an older copy does. */
+  readonly hasLostMark: boolean
   /** The part of the range that remains to be read after this block. */
   readonly rest: Range | undefined
 }
@@ -83,9 +85,9 @@ export const blockOf = (
   codec: KeyCodec,
   range: Range,
   region: CachedRegion,
-  { continuesMark, count, hasChangesOnly, items, mark, nextKey }: backuppb.ReadBlockResponse
+  { continuesMark, count, hasChangesOnly, hasLostMark, items, mark, nextKey }: backuppb.ReadBlockResponse
 ): Block => {
   const next = nextKey.length > 0 ? own(codec.decodeKey(nextKey)) : region.end
   const rest = next.length === 0 ? undefined : nonEmpty(next, range.end)
-  return { items, count, hasChangesOnly, mark, continuesMark, rest }
+  return { items, count, hasChangesOnly, mark, continuesMark, hasLostMark, rest }
 }

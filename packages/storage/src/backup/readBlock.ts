@@ -150,6 +150,7 @@ const blockPlan = (
   let status: RegionStatus | undefined
   let history: RegionHistory | undefined
   let since: Since = { continuesMark: false, hasNoWrites: false, hasAllVersions: false }
+  let hasLostMark = false
   let pages: PageVerdict = "intact"
   const onVerdict = (verdict: PageVerdict): void => {
     pages = verdict
@@ -173,6 +174,7 @@ const blockPlan = (
       const earlierTs = readTs === undefined ? 0n : sinceTs
       const verdict = mark?.seen && history?.judge(mark.seen, earlierTs > 0n && env.ledAt(id, earlierTs))
       since = sinceMark(mark, earlierTs, status, verdict === "kept")
+      hasLostMark = verdict === "lost"
       if (typeof pages !== "string") throw pages
       if (since.hasNoWrites) return nothing
       const end =
@@ -200,6 +202,7 @@ const blockPlan = (
         nextKey: pages === "pending" && !since.hasNoWrites ? resumeKey : (walk?.next ?? EMPTY),
         hasChangesOnly: since.hasNoWrites || since.hasAllVersions || walk instanceof RawChangesWalk,
         continuesMark: since.continuesMark,
+        hasLostMark,
         mark: blockMark
       })
     }

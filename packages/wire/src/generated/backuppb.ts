@@ -277,6 +277,8 @@ export interface ReadBlockResponse {
   mark: RegionMark | undefined
   /** The region's data is proven to continue the history of the request's `since`. */
   continuesMark: boolean
+  /** The region's data is proven to lack log entries that it had at the request's `since`. */
+  hasLostMark: boolean
 }
 
 function makeReadBlockResponse(partial: Partial<ReadBlockResponse> = {}): ReadBlockResponse {
@@ -288,11 +290,16 @@ function makeReadBlockResponse(partial: Partial<ReadBlockResponse> = {}): ReadBl
     nextKey: partial.nextKey ?? EMPTY,
     hasChangesOnly: partial.hasChangesOnly ?? false,
     mark: partial.mark,
-    continuesMark: partial.continuesMark ?? false
+    continuesMark: partial.continuesMark ?? false,
+    hasLostMark: partial.hasLostMark ?? false
   }
 }
 
 export function writeReadBlockResponse(m: ReadBlockResponse, w: Writer): void {
+  if (m.hasLostMark) {
+    w.bool(m.hasLostMark)
+    w.tag(72)
+  }
   if (m.continuesMark) {
     w.bool(m.continuesMark)
     w.tag(64)
@@ -342,7 +349,8 @@ export function readReadBlockResponse(r: Reader, end: number): ReadBlockResponse
     nextKey: EMPTY,
     hasChangesOnly: false,
     mark: undefined,
-    continuesMark: false
+    continuesMark: false,
+    hasLostMark: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -380,8 +388,11 @@ export function readReadBlockResponse(r: Reader, end: number): ReadBlockResponse
       case 64:
         m.continuesMark = r.bool()
         break
+      case 72:
+        m.hasLostMark = r.bool()
+        break
       default:
-        r.unknown(tag, "backuppb.ReadBlockResponse", [1, 2, 3, 4, 5, 6, 7, 8])
+        r.unknown(tag, "backuppb.ReadBlockResponse", [1, 2, 3, 4, 5, 6, 7, 8, 9])
     }
   }
   return m
