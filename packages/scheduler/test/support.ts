@@ -52,14 +52,14 @@ const slowed = (engine: EngineService): EngineService => ({
 export const startScheduler = (
   disk: MemoryDisk,
   config: Partial<SchedulerConfig> = {},
-  options: { readonly clusterId?: ClusterId; readonly slowWrites?: boolean } = {}
+  options: { readonly clusterId?: ClusterId; readonly isRecovery?: boolean; readonly slowWrites?: boolean } = {}
 ): Effect.Effect<Running, SchedulerError, Scope.Scope> =>
   Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)
     const events: Array<SchedulerEvent> = []
     const engine = makeMemoryEngine({ disk })
-    const { clusterId, slowWrites } = options
-    const service = yield* makeScheduler({ config, ...(clusterId === undefined ? {} : { clusterId }) }).pipe(
+    const { slowWrites, ...ofScheduler } = options
+    const service = yield* makeScheduler({ config, ...ofScheduler }).pipe(
       Effect.provideContext(
         Context.make(Engine, slowWrites === true ? slowed(engine) : engine).pipe(
           Context.add(SchedulerEvents, { listening: () => true, emit: (event) => events.push(event) }),

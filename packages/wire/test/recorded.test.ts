@@ -56,7 +56,7 @@ test("the recorded bytes contain most messages", () => {
       name !== "recoverypb.DiscardReplicaRequest" &&
       !name.startsWith("backuppb.NoteStop") &&
       !/^kvrpcpb\.(CheckedReads|ClockReading|PageCut|PageLimit|ReadRequest|ReadResponse|ScanCount)$/.test(name) &&
-      !/^metapb\.(CpuReport|HealthReport|LinkReport|LogPosition|Notice)$|^raft_serverpb\.(Probe|DeletedRange|HashReport|Lineage)$/.test(
+      !/^metapb\.(CpuReport|HealthReport|LinkReport|LogPosition|Notice|StoreUsage)$|^raft_serverpb\.(Probe|DeletedRange|HashReport|Lineage)$/.test(
         name
       )
   )

@@ -92,7 +92,7 @@ export const makeGcMethods = Effect.fnUntraced(function* (
     }),
     resolvedTimestamps: resolved.timestamps,
     etcd: guardedEtcd(etcd, scopes, automatic.beforeMove),
-    keyspaces: makeKeyspaces(from.records, scopes.create)
+    keyspaces: makeKeyspaces(from.records, scopes.create, parts.keyspaceIds.checkUnused)
   } satisfies Partial<SchedulerServiceShape>
   return { methods, automatic, isHalfRestored: restore.isUnfinished }
 })

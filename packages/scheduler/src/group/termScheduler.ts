@@ -72,7 +72,8 @@ export const makeTermScheduler = Effect.fnUntraced(function* <A>(
   }
   const roster = readRoster(engine) ?? emptyRoster
   view.onRoster(roster)
-  const making = makeScheduler({ config, log, tsoWindowMsMax, isInGroup: true, address: view.self.address })
+  const isFailover = view.members().length > 1
+  const making = makeScheduler({ config, log, tsoWindowMsMax, isInGroup: true, isFailover, address: view.self.address })
   const scheduler = yield* Effect.provideService(making, Clock.Clock, groupClock.asClock())
   const nodes = readNodes(scheduler)
   const membership = makeMembership(member, { router, write, roster, nodes, handOver })

@@ -38,7 +38,15 @@ export interface Keyspaces {
    */
   byName(name: string): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
   byId(id: number): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
-  create(name: string, config: ReadonlyMap<string, string>): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
+  /**
+   * Creates a keyspace. Without `id` it gets the next id, and is empty. With `id` it gets the keys that the stores have
+   * under that id, which brings a keyspace back after its record was lost.
+   */
+  create(
+    name: string,
+    config: ReadonlyMap<string, string>,
+    id?: number
+  ): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
   updateState(id: number, state: number): Effect.Effect<keyspacepb.KeyspaceMeta, SchedulerError>
 }
 
@@ -51,11 +59,13 @@ const defaultKeyspace = keyspacepb.KeyspaceMeta.create({ keyspace: { case: "id",
 
 /**
  * Makes the keyspace service on top of `records`. If the callback `create` is given, it writes each new keyspace
- * instead, so that the caller can add its own records to the same write.
+ * instead, so that the caller can add its own records to the same write. `checkUnused` fails if the stores may have keys
+ * under the given id or a higher one.
  */
 export const makeKeyspaces = (
   records: Records,
-  create?: (keyspace: keyspacepb.KeyspaceMeta, command: Command) => Effect.Effect<void, SchedulerError>
+  create?: (keyspace: keyspacepb.KeyspaceMeta, command: Command) => Effect.Effect<void, SchedulerError>,
+  checkUnused?: (id: number) => Effect.Effect<void, SchedulerError>
 ): Keyspaces => {
   const oneAtATime = Semaphore.makeUnsafe(1)
   const notFound = (what: string) =>
@@ -86,21 +96,27 @@ export const makeKeyspaces = (
       const keyspace = (yield* all).find((candidate) => candidate.name === wanted)
       return keyspace ?? (yield* notFound(JSON.stringify(wanted)))
     }),
-    create: (name, config) =>
+    create: (name, config, givenId) =>
       oneAtATime.withPermit(
         Effect.gen(function* () {
           if (!NAME_PATTERN.test(name)) {
             return yield* refused(`keyspace name ${JSON.stringify(name)} must be 1 to 64 letters, digits, - or _`)
+          }
+          if (givenId !== undefined && !(Number.isInteger(givenId) && givenId >= 1 && givenId <= KEYSPACE_ID_MAX)) {
+            return yield* refused(`a keyspace id must be an integer from 1 to ${KEYSPACE_ID_MAX}, got ${givenId}`)
           }
           const existing = yield* all
           if (existing.some((candidate) => candidate.name === name)) {
             const message = `keyspace ${JSON.stringify(name)} already exists`
             return yield* Effect.fail(schedulerError("refused", message, pdpb.ErrorType.DUPLICATED_ENTRY))
           }
-          const id = Math.max(...existing.map(idOfKeyspace)) + 1
+          const id = givenId ?? Math.max(...existing.map(idOfKeyspace)) + 1
+          const holder = givenId && existing.find((candidate) => idOfKeyspace(candidate) === id)
+          if (holder) return yield* refused(`keyspace ${JSON.stringify(holder.name)} already has the id ${id}`)
           if (existing.length >= KEYSPACES_MAX || id > KEYSPACE_ID_MAX) {
             return yield* refused(`no more than ${KEYSPACES_MAX} keyspaces`)
           }
+          if (givenId === undefined && checkUnused !== undefined) yield* checkUnused(id)
           const now = yield* unixSeconds
           return yield* saveNew({
             keyspace: { case: "id", value: id },

@@ -1,4 +1,5 @@
 /** State and functions that all parts of the service share. */
+import type { ClusterId } from "@reefkv/wire"
 import { Effect } from "effect"
 import type { Cluster } from "../cluster/Cluster.ts"
 import type { ClusterView } from "../cluster/ClusterView.ts"
@@ -9,11 +10,16 @@ import type { OperatorController } from "../operators/OperatorController.ts"
 import type { CommandLog } from "../records/persist.ts"
 import type { SaveRegions } from "./savedRegions.ts"
 import type { WitnessedIds } from "./witnessedIds.ts"
+import type { WitnessedKeyspaces } from "./witnessedKeyspaces.ts"
+import type { WitnessedTimestamps } from "./witnessedTimestamps.ts"
 
 export interface Parts {
+  readonly clusterId: ClusterId
   readonly cluster: Cluster
   readonly operators: OperatorController
   readonly ids: WitnessedIds
+  readonly keyspaceIds: WitnessedKeyspaces
+  readonly timestamps: WitnessedTimestamps
   readonly log: CommandLog
   readonly saveRegions: SaveRegions
   readonly events: SchedulerEventSink

@@ -24,7 +24,7 @@ const checkEveryMs = 1_000
 const askEveryMs = 10_000
 /** A timestamp whose request took longer than this is too old to tell the current time. */
 const answerMsMax = 1_000
-const saveEveryMs = 60_000
+export const saveEveryMs = 60_000
 /** The rate at which an offset to the scheduler's time is closed. An offset of an hour takes about four days. */
 const catchUpRate = 0.01
 
@@ -46,6 +46,10 @@ const readRecord = (engine: EngineService): Effect.Effect<TimeRecord | undefined
   }).pipe(
     Effect.catch(({ cause }) => Effect.as(Effect.logWarning(`the store's time could not be read: ${cause}`), undefined))
   )
+
+/** The scheduler's time at the store's last save, in Unix milliseconds. Undefined if the store has saved none. */
+export const readSavedTime = (engine: EngineService): Effect.Effect<number | undefined> =>
+  Effect.map(readRecord(engine), (record) => record && record.atMs - record.aheadOfSchedulerMs)
 
 const writeRecord = (engine: EngineService, record: TimeRecord, sync: boolean): Effect.Effect<void, EngineError> => {
   const batch = new WriteBatch()

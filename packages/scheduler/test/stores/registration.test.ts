@@ -123,6 +123,18 @@ test("a store on an older copy is reported at once and after a scheduler restart
     })
   ))
 
+test("an older copy of the only store is refused even if it wants to keep its peers, as a store of 0.14 does", () =>
+  run(
+    Effect.gen(function* () {
+      const { service } = yield* startScheduler(new MemoryDisk())
+      yield* bootstrap(service)
+      yield* service.putStore(makeStore(1, { run: runOf() }))
+      yield* TestClock.adjust(4_000)
+      const refusal = yield* refusalOf(service.putStore(makeStore(1, { run: runOf({ id: 2, isOlderCopy: true }) })))
+      expect(refusal.message).toContain("To accept the loss")
+    })
+  ))
+
 test("a scheduler remembers the mark of a heartbeat over a restart, and refuses a lower one", () =>
   run(
     Effect.gen(function* () {

@@ -58,7 +58,8 @@ interface Chunk {
 /** Tallies the commits in a range after a timestamp. Returns undefined if the store does not remember all of them. */
 export type CommitsSince = (sinceTs: bigint, range: KeyRange) => CommitTally | undefined
 
-const load = (engine: EngineService): bigint | undefined => {
+/** Reads the record. A corrupt record counts as missing. Throws EngineError. */
+export const readNewestCommit = (engine: EngineService): bigint | undefined => {
   try {
     const record = engine.latest.get("raft", recordKey)
     return record?.length === TIMESTAMP_BYTES ? Buffer.from(record).readBigUInt64BE() : undefined
@@ -92,7 +93,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
 
   constructor(engine: EngineService, storeId: StoreId) {
     this.storeId = storeId
-    this.floorTs = load(engine)
+    this.floorTs = readNewestCommit(engine)
     this.newestTs = this.floorTs ?? 0n
   }
 

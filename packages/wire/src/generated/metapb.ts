@@ -415,6 +415,8 @@ export interface StoreRun {
   /** The store's last address, if that refuses connections: its last process has ended. */
   endedAt: string
   abilities: StoreAbilities | undefined
+  /** Absent for a store of 0.14, and for a store that cannot read its data. */
+  usage: StoreUsage | undefined
 }
 
 function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
@@ -428,7 +430,8 @@ function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
     heartbeatIntervalMs: partial.heartbeatIntervalMs ?? 0,
     isProbe: partial.isProbe ?? false,
     endedAt: partial.endedAt ?? "",
-    abilities: partial.abilities
+    abilities: partial.abilities,
+    usage: partial.usage
   }
 }
 
@@ -436,6 +439,12 @@ export function writeStoreRun(m: StoreRun, w: Writer): void {
   if (m.endedAt !== "") {
     w.string(m.endedAt)
     w.tag(162)
+  }
+  if (m.usage !== undefined) {
+    const start = w.mark()
+    writeStoreUsage(m.usage, w)
+    w.lengthSince(start)
+    w.tag(82)
   }
   if (m.abilities !== undefined) {
     const start = w.mark()
@@ -488,7 +497,8 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
     heartbeatIntervalMs: 0,
     isProbe: false,
     endedAt: "",
-    abilities: undefined
+    abilities: undefined,
+    usage: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -526,8 +536,14 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
         r.leave(to)
         break
       }
+      case 82: {
+        const to = r.enter()
+        m.usage = readStoreUsage(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 20])
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20])
     }
   }
   return m
@@ -538,6 +554,70 @@ export const StoreRun: Codec<StoreRun> = {
   create: makeStoreRun,
   encode: writeStoreRun,
   decode: readStoreRun
+}
+
+/** ReefKV's own: what a store's data uses, so that a scheduler which has lost records does not issue it again. */
+export interface StoreUsage {
+  highestKeyspaceId: number
+  /** The physical part of the highest commit timestamp. */
+  newestCommitMs: number
+  /** The scheduler's time when the store last saved its own, in Unix milliseconds. */
+  savedTimeMs: number
+}
+
+function makeStoreUsage(partial: Partial<StoreUsage> = {}): StoreUsage {
+  return {
+    highestKeyspaceId: partial.highestKeyspaceId ?? 0,
+    newestCommitMs: partial.newestCommitMs ?? 0,
+    savedTimeMs: partial.savedTimeMs ?? 0
+  }
+}
+
+export function writeStoreUsage(m: StoreUsage, w: Writer): void {
+  if (m.savedTimeMs !== 0) {
+    w.uint53(m.savedTimeMs)
+    w.tag(24)
+  }
+  if (m.newestCommitMs !== 0) {
+    w.uint53(m.newestCommitMs)
+    w.tag(16)
+  }
+  if (m.highestKeyspaceId !== 0) {
+    w.uint32(m.highestKeyspaceId)
+    w.tag(8)
+  }
+}
+
+export function readStoreUsage(r: Reader, end: number): StoreUsage {
+  const m: StoreUsage = {
+    highestKeyspaceId: 0,
+    newestCommitMs: 0,
+    savedTimeMs: 0
+  }
+  while (r.pos < end) {
+    const tag = r.tag()
+    switch (tag) {
+      case 8:
+        m.highestKeyspaceId = r.uint32()
+        break
+      case 16:
+        m.newestCommitMs = r.uint53()
+        break
+      case 24:
+        m.savedTimeMs = r.uint53()
+        break
+      default:
+        r.unknown(tag, "metapb.StoreUsage", [1, 2, 3])
+    }
+  }
+  return m
+}
+
+export const StoreUsage: Codec<StoreUsage> = {
+  name: "metapb.StoreUsage",
+  create: makeStoreUsage,
+  encode: writeStoreUsage,
+  decode: readStoreUsage
 }
 
 /** ReefKV's own: what a store can do, and what the scheduler must know to merge its regions. */

@@ -46,6 +46,8 @@ export const startStop = (store: StoreState, onReady: () => void): void => {
     store.emit({ type: "StoreStopping", storeId: store.storeId, leaders: store.stopping.transfers.size })
     announceStop(store)
     heartbeatStore(store)
+    // Report the mark of the last writes too, so that a copy which lacks only these writes is detected.
+    if (store.services.run.isWitnessed && store.services.run.hasAppended) store.services.run.isMarkDue = true
   }
   if (store.stopping.ready) onReady()
   else store.stopping.onReady.push(onReady)

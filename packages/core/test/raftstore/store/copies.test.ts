@@ -12,8 +12,8 @@ import { bytes } from "../support/values.ts"
 const run = (program) =>
   Effect.gen(program).pipe(Effect.scoped, Effect.provide([TestClock.layer(), Logger.layer([])]), Effect.runPromise)
 
-const schedulerOn = Effect.fnUntraced(function* (disk) {
-  const service = yield* Effect.provideService(makeScheduler({}), Engine, makeMemoryEngine({ disk }))
+const schedulerOn = Effect.fnUntraced(function* (disk, options = {}) {
+  const service = yield* Effect.provideService(makeScheduler(options), Engine, makeMemoryEngine({ disk }))
   return { service, cluster: yield* makeLocalClient(service) }
 })
 const messageOf = (exit) => (Exit.isFailure(exit) ? Cause.squash(exit.cause).message : "no failure")
@@ -74,16 +74,73 @@ test("a process ends if it was restored to an earlier state together with its me
     expect(messageOf(yield* answerOf(Effect.exit(store.stopped)))).toContain("was put back to an earlier state")
   }))
 
-test("the only store of a cluster continues from an older copy, and the scheduler accepts its lower term", () =>
+test("an older copy of the only store is refused until the scheduler is replaced, which accepts that loss alone", () =>
   run(function* () {
-    const { cluster, copy, disk, service, store } = yield* withOlderCopy
+    const { cluster, copy, service, store } = yield* withOlderCopy
     yield* store.stop
-    for (const seed of [2, 3]) yield* (yield* startOneStore({ cluster, disk, seed })).stop
-    const restored = yield* startOneStore({ cluster, disk: copy, seed: 4 })
-    yield* restored.admin("a", { type: "split", splitKeys: [bytes("m")] })
-    yield* restored.forMs(500)
-    expect(restored.engine.latest.get("default", bytes("early"))).toBeDefined()
-    expect(yield* service.regions).toHaveLength(2)
+    const { clusterId } = service
+    const refusal = new RegExp(`is an older copy.*To accept the loss.*--recovery.cluster-id ${clusterId}\\.`)
+    for (const seed of [2, 3]) expect(yield* refusalOf({ cluster, disk: copy, seed })).toMatch(refusal)
+
+    const [schedulerDisk, recovery] = [new MemoryDisk(), { clusterId, isRecovery: true }]
+    const restored = yield* startOneStore({ ...(yield* schedulerOn(schedulerDisk, recovery)), disk: copy, seed: 4 })
+    expect(["early", "late"].map((key) => restored.engine.latest.get("default", bytes(key)))).toEqual([
+      bytes("v"),
+      undefined
+    ])
+    const secondCopy = copy.fork()
+    expect(yield* restored.write("a")).toBe("Written")
+    yield* restored.forMs(20_000)
+    yield* restored.stop
+    // The flag has stayed in the scheduler's command.
+    const again = yield* schedulerOn(schedulerDisk.fork(), recovery)
+    expect(yield* refusalOf({ cluster: again.cluster, disk: secondCopy, seed: 5 })).toMatch(refusal)
+  }))
+
+test("a copy that lacks only the writes just before a graceful stop is refused", () =>
+  run(function* () {
+    const { cluster, disk, store } = yield* withOlderCopy
+    const copy = disk.fork()
+    yield* store.write("last")
+    yield* answerOf(store.prepareStop)
+    yield* store.stop
+    expect(yield* refusalOf({ cluster, disk: copy, seed: 2 })).toContain("is an older copy")
+  }))
+
+test("the only store starts after a power loss at any write, alone or with its scheduler", () =>
+  run(function* () {
+    const [disk, schedulerDisk] = [new MemoryDisk(), new MemoryDisk()]
+    const moments = []
+    const noting = (effect) =>
+      Effect.tap(effect, () => Effect.sync(() => moments.push([disk.fork(), schedulerDisk.fork()])))
+    const { cluster } = yield* schedulerOn(schedulerDisk)
+    for (const seed of [1, 2]) {
+      const store = yield* startOneStore({
+        cluster,
+        disk,
+        seed,
+        raftLog: (log) => ({ ...log, append: (groups) => noting(log.append(groups)) }),
+        scheduler: (client) => ({
+          ...client,
+          putStore: (meta) => noting(client.putStore(meta)),
+          storeHeartbeat: (stats) => noting(client.storeHeartbeat(stats))
+        })
+      })
+      yield* store.write("a")
+      yield* store.forMs(250)
+      yield* store.write("b")
+      yield* answerOf(store.prepareStop)
+      yield* store.stop
+    }
+    expect(moments.length).toBeGreaterThan(15)
+    for (const [storeDisk, ofScheduler] of moments) {
+      const start = Effect.gen(function* () {
+        storeDisk.crash()
+        const store = yield* startOneStore({ ...(yield* schedulerOn(ofScheduler)), disk: storeDisk, seed: 3 })
+        expect(yield* store.write("c")).toBe("Written")
+      })
+      yield* Effect.scoped(start)
+    }
   }))
 
 test("an older copy that no other store can repair is refused with advice on what to do", () =>
@@ -97,13 +154,12 @@ test("an older copy that no other store can repair is refused with advice on wha
     expect(yield* newest.write("a")).toBe("Written")
   }))
 
-test("a corrupt mark counts as an older copy, and the start writes a new one", () =>
+test("a corrupt mark counts as an older copy", () =>
   run(function* () {
     const { cluster, disk, store } = yield* withOlderCopy
     yield* store.stop
     expect(disk.flipState(markGroupId, 0, 1)).toBe(true)
-    const { raftLog } = yield* startOneStore({ cluster, disk, seed: 2 })
-    expect(readStoredRun(raftLog).starts).toBe(2)
+    expect(yield* refusalOf({ cluster, disk, seed: 2 })).toContain("is an older copy, or lacks its Raft log")
   }))
 
 test("a Raft log without its data is refused", () =>

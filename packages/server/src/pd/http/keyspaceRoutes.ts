@@ -16,6 +16,7 @@ const keyspaceJson = (keyspace: keyspacepb.KeyspaceMeta) => ({
 
 const KeyspaceBody = Schema.Struct({
   name: Schema.String,
+  id: Schema.optional(Schema.Number),
   config: Schema.optional(Schema.Record(Schema.String, Schema.String))
 })
 const StateBody = Schema.Struct({ state: Schema.String })
@@ -25,11 +26,12 @@ export const keyspaceRoutes = ({ keyspaces }: SchedulerServiceShape): ReadonlyAr
   get("/pd/api/v2/keyspaces", () =>
     Effect.map(keyspaces.all, (all) => json({ keyspaces: all.map(keyspaceJson), next_page_token: "" }))
   ),
-  /** Creates a keyspace from `name` and `config` of the body. */
+  /** Creates a keyspace from `name` and `config` of the body. With `id`, it gets the keys that are stored under that id. */
   post("/pd/api/v2/keyspaces", (request) =>
     Effect.gen(function* () {
       const body = yield* decoded(Schema.decodeUnknownResult(KeyspaceBody)(yield* jsonBody(request)))
-      return json(keyspaceJson(yield* keyspaces.create(body.name, new Map(Object.entries(body.config ?? {})))))
+      const config = new Map(Object.entries(body.config ?? {}))
+      return json(keyspaceJson(yield* keyspaces.create(body.name, config, body.id)))
     })
   ),
   /** One keyspace. */
