@@ -8,7 +8,7 @@ import { connect } from "../../../packages/engine-sqlite/src/file/connection.ts"
 import { vacuum } from "../../../packages/engine-sqlite/src/file/fileSpace.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { sampleOf } from "../../../scripts/sample.ts"
-import { archivesOf, hasTransactions, pairsIn, releases, unpack } from "../releases/archives.ts"
+import { archivesOf, hasDigests, hasTransactions, pairsIn, releases, unpack } from "../releases/archives.ts"
 import { expectAged } from "../releases/expectAged.ts"
 import { centurySeconds, rawPairs, txnPairs } from "../releases/sample.ts"
 import { changeFile, salvage } from "./support.ts"
@@ -18,11 +18,21 @@ const oldestAndNewest = (archives: ReadonlyArray<string>) => {
   return sampleOf(archives, (name) => name.startsWith(commits[0]) || name.startsWith(commits.at(-1)))
 }
 
+/** What a salvage cannot verify, because the file has no digests. */
+const withoutDigests = (archive: string): ReadonlyArray<string> => {
+  if (hasDigests(archive) || archive.includes("rocksdb")) return []
+  return ["all raw keys", ...(hasTransactions(archive) ? ["all collections and transactional keys"] : [])]
+}
+const expectWhole = ({ unverified = [], ...report }, archive: string): void => {
+  expect(report).toEqual({ losses: [], notes: [] })
+  expect(unverified.map(({ what }) => what)).toEqual(withoutDigests(archive))
+}
+
 test.each(oldestAndNewest(archivesOf("embedded")))("a salvage of %s has all keys and TTLs", async (archive) => {
   using files = await unpack(archive)
   const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
   const before = directoryBytes(source)
-  expect(await salvage(source, target)).toEqual({ losses: [], notes: [] })
+  expectWhole(await salvage(source, target), archive)
   expect(directoryBytes(source)).toEqual(before)
   await using kv = await open(target)
   expect(await pairsIn(kv)).toEqual(rawPairs)
@@ -61,7 +71,7 @@ test.each(oldestAndNewest(archivesOf("aged-killed")))(
   async (archive) => {
     using files = await unpack(archive)
     const target = join(files.directory, "saved")
-    expect(await salvage(join(files.directory, "store"), target)).toEqual({ losses: [], notes: [] })
+    expectWhole(await salvage(join(files.directory, "store"), target), archive)
     await using db = await reefkv.open(target)
     await expectAged(db, archive)
   }
@@ -109,7 +119,10 @@ test.each(
   using files = await unpack(archive)
   const target = join(files.directory, "saved")
   const { losses, unverified } = await salvage(join(files.directory, member), target)
-  expect(unverified?.map(({ what }) => what)).toEqual(["the names of keyspaces and the keys of etcd's API"])
+  expect(unverified?.map(({ what }) => what)).toEqual([
+    ...withoutDigests(archive),
+    "the names of keyspaces and the keys of etcd's API"
+  ])
   expect(losses.map(({ cause }) => cause)).toEqual([
     ...Array(2).fill("other stores of its cluster may have more data"),
     ...Array(lockCounts[archive] ?? 0).fill("its commit was unfinished")

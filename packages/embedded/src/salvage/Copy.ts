@@ -53,7 +53,7 @@ const lostRawValue = EMPTY
 const prefixes = { raw: keyspacePrefix("raw", KEYSPACE_ID_DEFAULT), txn: keyspacePrefix("txn", KEYSPACE_ID_DEFAULT) }
 const damagedValue = "its value is damaged"
 const otherDigest = "the rows do not match their digest, so the disk has lost or damaged a write"
-const noDigest = "damage prevents the comparison with a digest"
+const noDigest = "the file has no digest for these rows, or damage prevents the comparison"
 
 /** The fields that a version record and a lock have in common. */
 interface Change {

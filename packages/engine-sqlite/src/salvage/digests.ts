@@ -20,8 +20,8 @@ export interface Mismatch extends KeyRange {
   /**
    * - `differs`: the rows are not those that were written.
    * - `lacksRows`: like `differs`, and there are fewer rows than expected.
-   * - `unverified`: the digest is unreadable, or it counts rows that are unreadable. The checksums of those rows are lost with them, so
-   *   the remaining rows cannot be compared.
+   * - `unverified`: the range has no digest yet, its digest is unreadable, or it counts rows that are unreadable. The
+   *   checksums of those rows are lost with them, so the remaining rows cannot be compared.
    */
   readonly type: "differs" | "lacksRows" | "unverified"
 }
@@ -155,7 +155,7 @@ const mismatchOf = (tally: Tally, hasOutdatedPage: boolean): Mismatch["type"] | 
   if (matchesDigest(tally)) return undefined
   if (hasStray) return "differs"
   if (expected === undefined) return "unverified"
-  if (!isCounted(expected)) return expected.rows === unknown ? undefined : "differs"
+  if (!isCounted(expected)) return expected.rows === unknown ? "unverified" : "differs"
   if (found.rows >= expected.rows) return "differs"
   if (hasOutdatedPage || (!hasGap && indexed !== expected.rows)) return "lacksRows"
   return found.rows === 0 ? undefined : "unverified"

@@ -108,14 +108,14 @@ test("outdated digests make everything doubtful, and unreadable ones leave it un
 
 test.each([
   ["that the engine has flagged differs", -1, ["differs lock .."]],
-  ["without a digest yet is not compared", -2, []]
+  ["without a digest yet is unverified", -2, ["unverified lock .."]]
 ])("a range %s", (_, rows, expected) => {
   expect(findingsAfter(() => {}, `UPDATE row_digest SET rows = ${rows} WHERE position = x'02'`)).toEqual(expected)
 })
 
-test("the digests are ignored after a write of an older release", () => {
+test("all rows are unverified after a write of an older release, which voids the digests", () => {
   const sql = "DELETE FROM cf_lock; REPLACE INTO store_info VALUES ('last_batch', '9')"
-  expect(findingsAfter(() => {}, sql)).toEqual([])
+  expect(findingsAfter(() => {}, sql)).toEqual(allFamilies.map((cf) => `unverified ${cf} ..`))
 })
 
 test("no outdated page of raft.db hides the last entry of a group", async () => {
