@@ -237,7 +237,10 @@ export const finishFollowing = Effect.fnUntraced(function* (
   // Restore etcd's keys only now, from the last copy, because a restore never overwrites an etcd key. The other files
   // are passed as done, and only serve to report the kinds that this target cannot store.
   const done = base[0].manifest.files.filter(({ kind }) => kind !== "etcd")
-  const { leftOut } = yield* restoreBase(base, target, { jobs, journal: { done, add: () => Effect.void } })
+  const { leftOut } = yield* restoreBase(base, fenced(target, journal), {
+    jobs,
+    journal: { done, add: () => Effect.void }
+  })
   const { changes = 0 } = journal.current().replay ?? {}
   yield* endRestore(source, target, journal, at !== undefined)
   const outcome = { keys: 0, changes, leftOut, completeUntil: endOf(source.timeline, source.base) }

@@ -11,6 +11,9 @@
  *
  * A raw write has no condition, and A can be paused after its check. So a raw write names the fence, and the store checks
  * it too (storage's fencingRestores.ts). Where stores cannot, only the operator can know that A has ended.
+ *
+ * A late transaction of A conflicts with B's write of the same key. If B may not write that key, because it gives the
+ * restore up or has another backup, B first waits until A's commit limit has passed (`awaitLateCommits`).
  */
 
 import { KvError, restoreLeaseMs } from "@reefkv/client"
@@ -20,6 +23,7 @@ import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
+import { checkedSpan } from "../endpoint/clusterData.ts"
 import { restoreMarkName } from "../endpoint/restoreMark.ts"
 
 /**
@@ -151,6 +155,8 @@ export interface OpenJournal {
   readonly change: (changed: (journal: Journal) => Journal) => Effect.Effect<void, KvError>
   /** Fails if another attempt has taken the restore over. */
   readonly checkFence: Effect.Effect<void, KvError>
+  /** Changes other records of the target. If another attempt has taken the restore over, it fails and changes none. */
+  readonly update: (changes: RecordChanges) => Effect.Effect<void, KvError>
   /** The `request_source` for raw writes, if the stores check it. */
   readonly source?: string | undefined
   /** True once `checkFence` has found that another attempt has taken the restore over. */
@@ -208,12 +214,26 @@ const takeFence = Effect.fnUntraced(function* (
 /** The margin is for requests that are on their way, and for clocks that run at different rates. */
 const leaseMargin = 1.1
 
+const timestampPollMs = 100
+
+/**
+ * Waits until no transaction of a replaced attempt can commit above the current timestamp. Any later read then sees
+ * such a commit, or prevents it. Call it after `takeFence`.
+ */
+const awaitLateCommits = Effect.fnUntraced(function* ({ data }: BackupEndpoint) {
+  const limitTs = (yield* data.timestamp) + checkedSpan
+  while ((yield* data.timestamp) <= limitTs) yield* Effect.sleep(timestampPollMs)
+})
+
+const isOfSameBackup = (one: Journal, other: Journal): boolean =>
+  one.log === other.log && one.manual?.sha256 === other.manual?.sha256
+
 /** True unless it is certain that the unfinished restore in `found`, which `next` replaces, writes no raw keys. */
 const mayWriteRawKeys = ({ from, journal }: FoundJournal, next: Journal): boolean => {
   if (journal === undefined) return from !== undefined
   // A journal from before 0.14 lacks `hasRawKeys`, and a follower can get raw keys later. If `next` restores the same
   // backup, it has those raw keys itself.
-  const isSameBackup = journal.log === next.log && journal.manual?.sha256 === next.manual?.sha256
+  const isSameBackup = isOfSameBackup(journal, next)
   return (
     journal.hasRawKeys === true || (!isSameBackup && (journal.hasRawKeys === undefined || journal.follows === true))
   )
@@ -249,6 +269,8 @@ export const openJournal = Effect.fnUntraced(function* (
       remove: found.journal?.follows && !first.follows ? [followsName] : []
     })
   )
+  const replacesOther = found.from !== undefined && !(found.journal && isOfSameBackup(found.journal, given))
+  if (replacesOther && endpoint.loader === undefined) yield* awaitLateCommits(endpoint)
   const remove = end([journalName, ...follows.map(({ name }) => name)])
   const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
   if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {
@@ -268,6 +290,7 @@ export const openJournal = Effect.fnUntraced(function* (
         })
       ),
     ...fence,
+    update,
     remove
   }
 })
@@ -275,8 +298,9 @@ export const openJournal = Effect.fnUntraced(function* (
 /** Takes over an unfinished restore to give it up. The mark stays, but without any progress that a restore could resume. */
 export const openAbandoned = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, from: string) {
   const { followsName, journalName } = namesOf(endpoint)
-  const { checkFence, end, source } = yield* takeFence(endpoint, found, true, (isFenced) => ({
+  const { checkFence, end, source, update } = yield* takeFence(endpoint, found, true, (isFenced) => ({
     put: [{ name: journalName, text: JSON.stringify({ from, isFenced }) }]
   }))
-  return { checkFence, source, remove: end([journalName, followsName]) }
+  yield* awaitLateCommits(endpoint)
+  return { checkFence, source, update, remove: end([journalName, followsName]) }
 })

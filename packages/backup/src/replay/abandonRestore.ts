@@ -1,10 +1,11 @@
 /**
  * Gives an unfinished restore up, and empties its target:
  *
- *   take the fence, and erase the progress ─▶ delete all keys ─▶ remove the mark
+ *   take the fence, and erase the progress ─▶ wait for late writes ─▶ delete all keys ─▶ remove the mark
  *
  * Invariant: the target stays marked until it is empty, and no restore resumes from progress whose keys may be deleted.
- * So the command can run again after a kill at any point. Its deletions are fenced like the writes of a restore.
+ * So the command can run again after a kill at any point. Its deletions are fenced like the writes of a restore. The
+ * abandoned restore may only be paused, but can write nothing after the wait (RestoreJournal.ts).
  */
 import { resolve } from "node:path"
 import { makeToolClient } from "@reefkv/embedded"
@@ -18,7 +19,7 @@ import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { writeAll } from "../endpoint/clusterData.ts"
 import { embeddedEndpoint } from "../endpoint/embeddedEndpoint.ts"
 import { markHistoryStart } from "../endpoint/historyStart.ts"
-import { withFence } from "./journaledBase.ts"
+import { withFence, withFencedRecords } from "./journaledBase.ts"
 import { findJournal, openAbandoned } from "./RestoreJournal.ts"
 
 const everything = { start: EMPTY, end: EMPTY }
@@ -42,7 +43,7 @@ export const abandonRestore = Effect.fnUntraced(function* (target: BackupEndpoin
       })
     }
   }
-  yield* Effect.andThen(journal.checkFence, markHistoryStart(target))
+  yield* markHistoryStart(withFencedRecords(target, journal))
   yield* journal.remove
 })
 

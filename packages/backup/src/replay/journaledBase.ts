@@ -22,16 +22,33 @@ export const withFence = <K extends DataKind>(
     )
 })
 
+/** Wraps the endpoint so that its records change only while the journal's fence is in place. */
+export const withFencedRecords = (
+  endpoint: BackupEndpoint,
+  { update }: Pick<OpenJournal, "update">
+): BackupEndpoint => ({
+  ...endpoint,
+  records: {
+    ...endpoint.records,
+    update,
+    set: (name, text) => update(text === undefined ? { remove: [name] } : { put: [{ name, text }] })
+  }
+})
+
 /**
  * Wraps the endpoint so that each write checks the journal's fence first. A bulk loader needs no such check, because it
  * holds the lock of its directory.
  */
 export const fenced = (endpoint: BackupEndpoint, journal: OpenJournal): BackupEndpoint => {
-  const { data, loader } = endpoint
+  const { data, etcd, loader } = endpoint
   if (loader !== undefined) return endpoint
   const fence = { ...journal, checkFence: sharedCheck(journal.checkFence) }
   const kindsFor: typeof data.kindsFor = (kinds) => data.kindsFor(kinds).map((kind) => withFence(kind, fence))
-  return { ...endpoint, data: { ...data, kindsFor, families: data.families.map((kind) => withFence(kind, fence)) } }
+  return {
+    ...endpoint,
+    ...(etcd && { etcd: withFence(etcd, fence) }),
+    data: { ...data, kindsFor, families: data.families.map((kind) => withFence(kind, fence)) }
+  }
 }
 
 /**

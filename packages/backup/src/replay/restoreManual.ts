@@ -20,7 +20,7 @@ import { halfRestored } from "../endpoint/restoreMark.ts"
 import { type Access, manualLocation, readBackup, withErrorsAt } from "../manual/locations.ts"
 import { openDownloads } from "./Downloads.ts"
 import { finishedFirst, inStage } from "./inStage.ts"
-import { fenced, restoreRestOfBase, stillValid } from "./journaledBase.ts"
+import { fenced, restoreRestOfBase, stillValid, withFencedRecords } from "./journaledBase.ts"
 import { openJournalFile, readJournalFile } from "./progressFile.ts"
 import { findJournal, type Journal, manualJournal, openJournal, withPosition } from "./RestoreJournal.ts"
 
@@ -88,7 +88,7 @@ const fill = Effect.fnUntraced(function* (base: Base, target: BackupEndpoint, op
   const journal = yield* openJournal(target, found, first, hasRawKeys(base), hasKeys || found.from !== undefined)
   const steps = { jobs, progress: progressOf("restore", "base"), onPart: file?.add }
   const leftOut = yield* restoreRestOfBase(base, fenced(target, journal), journal, steps)
-  yield* markHistoryStart(target)
+  yield* markHistoryStart(withFencedRecords(target, journal))
   if (file !== undefined) yield* file.remove
   yield* journal.remove
   return { folder, keys: journal.current().otherKeys, left_out: leftOut }
