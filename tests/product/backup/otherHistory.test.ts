@@ -103,6 +103,47 @@ test.each(["manifest.json", ".txn.done"])(
   }
 )
 
+test.each([
+  ["full", "put back", true],
+  ["incremental", "put back", true],
+  ["full", "restarted without marks", false],
+  ["incremental", "restarted without marks", false]
+])("the %s backup checks at its end a database that was %s while it ran", async (kind, _, isPutBack) => {
+  await using files = makePrograms()
+  const [directory, copy] = [files.at("db"), files.at("copy")]
+  await inWorld(function* ({ archive }) {
+    yield* Effect.flatMap(openStore({ directory }), (store) => Effect.andThen(store.write({ old: "1" }), store.close))
+    cpSync(directory, copy, { recursive: true })
+    let store = yield* openStore({ directory })
+    const earlier = makeMemoryArchive()
+    yield* writeBase(store.endpoint, earlier, { timestamp: yield* store.endpoint.data.timestamp, jobs: 1 })
+    const since = kind === "full" ? undefined : { base: yield* readBase(earlier), folder: "a", hasAllSince: true }
+    // An incremental file lists the rewritten key only if the store could tell the changes.
+    yield* store.write({ old: "1", undone: "1" })
+    let hasMarks = true
+    const now = () => store.endpoint.data.kinds[0]
+    const rows = {
+      kind: "txn",
+      pages: (range, ts) => now().pages(range, ts),
+      block: (range, ts, mark) => now().block(range, ts, hasMarks ? mark : undefined)
+    }
+    const endpoint = { ...store.endpoint, data: { ...store.endpoint.data, kinds: [rows] } }
+    const options = { timestamp: yield* endpoint.data.timestamp, jobs: 1, since }
+    const restart = Effect.gen(function* () {
+      yield* store.close
+      if (isPutBack) putBack(copy, directory)
+      store = yield* openStore({ directory })
+      hasMarks = isPutBack
+    }).pipe(Effect.provideContext(yield* Effect.context()))
+    const create = (name, ...rest) =>
+      Effect.tap(archive.create(name, ...rest), name.endsWith(".done") ? restart : Effect.void)
+    const backup = writeBase(endpoint, { ...archive, create }, options)
+    if (isPutBack) expect((yield* Effect.flip(backup)).message).toContain("would mix two histories")
+    else expect(yield* backup).toMatchObject({ items: 2 })
+    expect(archive.objects.has("manifest.json")).toBe(!isPutBack)
+  })()
+})
+
 test.each([false, true])("a standby whose store was put back gets its rows again (durable: %p)", async (isDurable) => {
   await using files = makePrograms()
   const [directory, copy] = [files.at("db"), files.at("copy")]

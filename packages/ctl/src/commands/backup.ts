@@ -103,6 +103,7 @@ export const backup = Command.make(
         progressOf,
         folder,
         access: yield* accessOf(flags),
+        isKeyspaceNamed: Option.isSome((yield* root).keyspace),
         jobs,
         keepHours,
         since: Option.getOrUndefined(since)
