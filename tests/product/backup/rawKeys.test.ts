@@ -155,6 +155,18 @@ test(
 )
 
 test(
+  "the marks of the first raw keys are saved at once, so that the writer's successor need not compare all keys",
+  inWorld(function* ({ archive, store }) {
+    const savedMarks = store.endpoint.records.list("raw-marks/")
+    yield* (yield* startWriter(store, archive)).flush
+    expect(yield* savedMarks).toHaveLength(0)
+    yield* store.raw.put("r", "1")
+    yield* Effect.sleep(1_000)
+    expect(yield* savedMarks).toHaveLength(1)
+  })
+)
+
+test(
   "after more raw writes than a store lists, the writer finds them by a comparison",
   inWorld(function* ({ archive }) {
     const store = watched(yield* openStore())

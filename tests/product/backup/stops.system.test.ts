@@ -75,11 +75,15 @@ huntTest(
     for (let batch = 0; batch < 20; batch++) {
       await db.raw.putMany(Array.from({ length: 50 }, (_, i) => [`${batch}/${i}`.padEnd(2_000), randomBytes(8_000)]))
     }
+    await awaitFlush(db)
     const { end, more } = startLoad(db)
     await more()
     const ends = await Promise.all(nodes.map((node) => node.stop()))
     const keys = await end()
-    for (const { code, stderr } of ends) expect(code, stderr).toBe(0)
+    expect(
+      ends.map(({ code }) => code),
+      ends.map(({ stderr }) => stderr).join("\n\n")
+    ).toEqual([0, 0, 0])
     expect(await missingIn(to, { ...keys, raw: [...keys.raw, "19/49".padEnd(2_000)] })).toEqual([])
   },
   timeoutMs

@@ -121,7 +121,7 @@ export class RawChanges {
   readonly save = Effect.fnUntraced({ self: this }, function* (base: BaseEntry) {
     const parts = this.parts.map(({ end, mark, start }) => ({ start, end, mark }))
     const text = Schema.encodeSync(Saved)({ copy: rawTimestampOf(base), rawTs: this.log.last.rawTs, parts })
-    if (!this.hasKeys || text === this.savedText) return
+    if (text === this.savedText) return
     yield* this.writer.endpoint.records.set(rawMarksName(this.log.last.log), text)
     this.savedText = text
   })

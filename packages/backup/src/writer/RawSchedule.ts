@@ -203,7 +203,8 @@ export class RawSchedule {
       const work = Effect.gen({ self: this }, function* () {
         yield* changes.pass(base, isWanted, { add, drain })
         if (hasNewBase()) return
-        if (this.isFlushWaiting || beganMs - this.savedMs >= saveEveryMs) {
+        // The first raw keys are saved at once. Without any marks, the next writer would compare all keys.
+        if (changes.hasKeys && (this.isFlushWaiting || beganMs - this.savedMs >= saveEveryMs)) {
           yield* changes.save(base)
           this.savedMs = beganMs
         }
