@@ -3,7 +3,7 @@ import { type EngineService, isCorruption, type RaftLogService } from "@reefkv/e
 import { EntryKind } from "../../raft/types.ts"
 import { CommandError, decodeCommand } from "../codec/commandCodec.ts"
 import type { WriteCommand } from "../contract/Router.ts"
-import { RecordError, readApplyState } from "./records.ts"
+import { RecordError, readApplyState } from "../disk/records.ts"
 
 const readBytesMax = 4 * 1024 * 1024
 
