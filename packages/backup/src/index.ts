@@ -27,7 +27,7 @@ export {
   type KindData
 } from "./endpoint/clusterData.ts"
 export { clusterEndpoint } from "./endpoint/clusterEndpoint.ts"
-export { connectData, connectEndpoint } from "./endpoint/connectEndpoint.ts"
+export { connectData, connectEndpoint, keyspacesWithData } from "./endpoint/connectEndpoint.ts"
 export { embeddedEndpoint } from "./endpoint/embeddedEndpoint.ts"
 export { holdInScope } from "./endpoint/holdInScope.ts"
 export { passingRefusal } from "./endpoint/passingRefusal.ts"

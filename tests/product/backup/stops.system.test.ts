@@ -180,7 +180,7 @@ test(
     await using programs = makePrograms()
     const [peers, to] = [freeAddresses(1), programs.at("of-shop")]
     const flags = ["--storage.api-version", "v2", "--schedule.max-replicas", "1", "--backup.to", programs.at("archive")]
-    await startNode(programs, peers, 0, flags)
+    const node = await startNode(programs, peers, 0, flags)
     await using usual = await connect(peers, { apiVersion: "V2", onEvent() {} })
     await awaitFlush(usual)
     const status = () => programs.ctl("--pd", peers[0], "status")
@@ -203,6 +203,18 @@ test(
     await shop.in(queue("mails", { value: unchecked() })).send("waits")
     const ofShop = await programs.ctl("--pd", peers[0], "--keyspace", "shop", "--json", "status")
     expect(ofShop).toMatchObject({ code: 0, text: expect.stringContaining('"mails"') })
+
+    // Of an empty keyspace, a followed one, and one with data and no follower, only the last fails the stop.
+    for (const name of ["empty", "unfollowed"])
+      await fetch(`http://${peers[0]}/pd/api/v2/keyspaces`, { method: "POST", body: JSON.stringify({ name }) })
+    await using unfollowed = await connect(peers, { keyspace: "unfollowed", onEvent() {} })
+    await unfollowed.raw.put("raw", "1")
+    await usual.raw.put("last", "1")
+    expect(await node.stop()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("contains the keyspace unfollowed, which has data")
+    })
+    expect(await missingIn(programs.at("archive"), { raw: ["last"], txn: [] })).toEqual([])
   },
   timeoutMs
 )

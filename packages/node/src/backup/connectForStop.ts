@@ -2,7 +2,16 @@
 import { makePdClient, type PdClient } from "@reefkv/client"
 import { confStateOf } from "@reefkv/core"
 import { Security } from "@reefkv/rpc"
-import { backuppb, EMPTY, metapb, pdpb, services } from "@reefkv/wire"
+import {
+  backuppb,
+  defaultKeyspace,
+  EMPTY,
+  KEYSPACE_ID_DEFAULT,
+  metapb,
+  omittedKeyspace,
+  pdpb,
+  services
+} from "@reefkv/wire"
 import { Effect } from "effect"
 import { askLeader, askReports } from "./askLeader.ts"
 import { answerMs, call } from "./askStores.ts"
@@ -16,14 +25,14 @@ const regionsPerCall = 1_024
 
 /** `address` is that of this process's scheduler, and `to` the name of its archive. */
 export const connectForStop = Effect.fnUntraced(function* (address: string, to: string, flushAnswerMs: number) {
-  const { answerDeadline, passingGate } = yield* loadBackups
+  const { answerDeadline, keyspacesWithData, passingGate } = yield* loadBackups
   const withSecurity = Effect.provideService(Security, yield* Security)
+  const connectPd = passingGate(
+    makePdClient({ endpoints: [address], timeoutMs: schedulerMs, refusedMs: answerMs, keepsProcess: true })
+  )
   const withPd = <A>(use: (pd: PdClient, deadlineMs: number) => Effect.Effect<A, { readonly message: string }>) =>
     Effect.gen(function* () {
-      const pd = yield* passingGate(
-        makePdClient({ endpoints: [address], timeoutMs: schedulerMs, refusedMs: answerMs, keepsProcess: true })
-      )
-      return yield* use(pd, yield* answerDeadline)
+      return yield* use(yield* connectPd, yield* answerDeadline)
     }).pipe(
       Effect.scoped,
       Effect.mapError(({ message }) => `the schedulers have no leader: ${message}`),
@@ -96,6 +105,19 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
       onSuccess: (reports) => reports.some(({ is_withheld }) => is_withheld === true),
       onFailure: ({ message }) => message
     }),
+    whyKeyspaceOmitted: Effect.gen(function* () {
+      const reports = yield* askReports([address])
+      // Only a backup of a cluster with API version V2 names its keyspace.
+      const followed = reports.flatMap(({ keyspace }) => keyspace ?? [])
+      if (followed.length === 0) return undefined
+      const own = { apiVersion: "V2", keyspace: { id: KEYSPACE_ID_DEFAULT, name: defaultKeyspace } } as const
+      const [name] = yield* keyspacesWithData(yield* connectPd, [address], own, followed)
+      return name && `${omittedKeyspace(name).text}, which has data`
+    }).pipe(
+      Effect.scoped,
+      Effect.catch(({ message }) => Effect.succeed(`the other keyspaces were not checked: ${message}`)),
+      withSecurity
+    ),
     close: (timeoutMs) =>
       Effect.catch(
         Effect.asVoid(withSecurity(askLeader([address], { method: "POST", path: "/backups/close", timeoutMs }))),

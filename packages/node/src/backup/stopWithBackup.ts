@@ -22,7 +22,7 @@ const { StopStep } = backuppb
 /** The notes are repeated at this interval until the process has ended. It is well below `stopNoteMs`. */
 const repeatEveryMs = 1_000
 const retryMs = 100
-/** The part of the timeout that the close leaves for the seal. */
+/** The part of the timeout that is left for the seal. */
 const sealMs = 500
 const closeMsMax = 3_000
 /** Each question opens a connection to every store. With TLS, more of them would take the CPU from the upload. */
@@ -53,6 +53,8 @@ export interface StoppingCluster {
   readonly flush: Effect.Effect<void, string>
   /** True if the cluster has not served since its start, so that it has nothing to upload. */
   readonly isWithheld: Effect.Effect<boolean, string>
+  /** Names a keyspace that has data and no continuous backup. The archive of `backup.to` has only the default keyspace. */
+  readonly whyKeyspaceOmitted: Effect.Effect<string | undefined>
   /** Lets the leader record the close. A failure is only logged, because the archive has all writes. */
   readonly close: (timeoutMs: number) => Effect.Effect<void>
 }
@@ -106,6 +108,11 @@ export const stopWithBackup = Effect.fnUntraced(function* (
 ): Effect.fn.Return<"handed-over" | "complete" | "withheld", string> {
   const beganNanos = yield* Clock.monotonicTimeNanos
   let why = "the leader of the schedulers has not answered"
+  let isWithheld = false
+  let omitted: string | undefined
+  const msBeforeSeal = Effect.map(Clock.monotonicTimeNanos, (nowNanos) =>
+    Math.max(1, timeoutMs - sealMs - Number(nowNanos - beganNanos) / 1e6)
+  )
   let held: { readonly stores: ReadonlyArray<KnownStore>; readonly step: backuppb.StopStep } | undefined
   const hold = Effect.fnUntraced(function* (stores: ReadonlyArray<KnownStore>, step: backuppb.StopStep) {
     held = { stores, step }
@@ -123,7 +130,7 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     if (!isWholeCluster && (yield* leavesQuorum(cluster, self, answers))) return "handed-over" as const
     const stopping = storesOf(yield* hold(alive, StopStep.StopNew))
     // Ask only now, because a withheld cluster can begin to serve at any time.
-    const isWithheld = yield* cluster.isWithheld
+    isWithheld = yield* cluster.isWithheld
     const flush = isWithheld ? Effect.void : cluster.flush
     yield* flush
     const stopped = yield* hold(stopping, StopStep.StopAll)
@@ -132,15 +139,20 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     if (free !== undefined && !isWithheld) {
       return yield* Effect.fail(`store ${free.leader} has not stopped its writes, because it is unreachable`)
     }
-    const leftMs = timeoutMs - Number((yield* Clock.monotonicTimeNanos) - beganNanos) / 1e6
-    if (!isWithheld) yield* cluster.close(Math.max(1, Math.min(closeMsMax, leftMs - sealMs)))
+    if (!isWithheld) {
+      yield* cluster.close(Math.min(closeMsMax, yield* msBeforeSeal))
+      omitted = yield* Effect.timeoutOrElse(cluster.whyKeyspaceOmitted, {
+        duration: yield* msBeforeSeal,
+        orElse: () => Effect.succeed("the other keyspaces were not checked in time")
+      })
+    }
     const seal = ({ answer: { stopId }, store }: Answers[number]) =>
       Effect.map(cluster.note(store, StopStep.Seal, stopId), (answer) => ({ store, answer }))
     const open = answering(yield* Effect.forEach(stopped, seal, { concurrency: "unbounded" })).find(
       (one) => !isSealed(one)
     )
     if (open !== undefined) return yield* Effect.fail(`store ${open.store.id} has taken writes again during the upload`)
-    return isWithheld ? ("withheld" as const) : ("complete" as const)
+    return "complete" as const
   })
   const attempts = attempt.pipe(
     Effect.tapError((failure) =>
@@ -160,8 +172,11 @@ export const stopWithBackup = Effect.fnUntraced(function* (
       if (kept.length > 0 && kept.every(isSealed)) return "complete" as const
     }
   })
-  return yield* Effect.timeoutOrElse(Effect.interruptible(Effect.raceFirst(attempts, sealedByOther)), {
+  const outcome = yield* Effect.timeoutOrElse(Effect.interruptible(Effect.raceFirst(attempts, sealedByOther)), {
     duration: timeoutMs,
     orElse: () => Effect.fail(why)
   })
+  // Fail only now, so that the default keyspace is complete, and the other nodes find the seal.
+  if (omitted !== undefined) return yield* Effect.fail(omitted)
+  return isWithheld ? "withheld" : outcome
 })

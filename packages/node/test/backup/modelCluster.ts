@@ -103,6 +103,7 @@ export const makeCluster = Effect.fnUntraced(function* (size: number, regions = 
       (why) => (why === undefined ? Effect.void : Effect.fail(why))
     ),
     isWithheld: ofLeader(() => seen.isWithheld),
+    whyKeyspaceOmitted: Effect.sync(() => seen.omitted),
     close: () => Effect.ignore(inTerm((start) => start.close())),
     note: (store, step, stopId = 0) =>
       Effect.delay(

@@ -52,6 +52,16 @@ test(
 )
 
 test(
+  "a keyspace without a backup fails only the stop that takes the quorum away, after the upload and the close",
+  onVirtualTime(function* () {
+    const { seen, stopApart } = yield* makeCluster(3)
+    seen.omitted = "shop has no backup"
+    expect(yield* stopApart([1, 2, 3], 0)).toEqual(["handed-over", "shop has no backup", "complete"])
+    expect(seen).toMatchObject({ archived: seen.acknowledged, isClosed: true })
+  })
+)
+
+test(
   "a node that returns ends the refusal of writes and the seal",
   onVirtualTime(function* () {
     const { kill, seen, start, stop, stopApart } = yield* makeCluster(3)
