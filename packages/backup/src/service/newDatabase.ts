@@ -27,8 +27,10 @@ export const besideFirstBase = ({ name }: Archive, noun: BackupEndpoint["noun"],
   })
 
 const besideData = ({ name }: Archive, noun: BackupEndpoint["noun"]) => {
-  // `ctl restore` needs a running cluster.
-  const how = noun === "cluster" ? "with the option restoreIfEmpty" : "first with `reefkv ctl restore`"
+  const how =
+    noun === "cluster"
+      ? "with the option restoreIfEmpty or with `reefkv ctl restore`"
+      : "first with `reefkv ctl restore`"
   return new BackupError({
     code: "behind-archive",
     message: `this ${noun} is new and empty, but its archive ${name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`

@@ -47,16 +47,12 @@ const isUnused = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   return (yield* firstKeyOf(endpoint)) === undefined
 })
 
-/** True if the archive has a log in which this cluster has claimed nothing. */
-const hasForeignLog = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
-  const timeline = yield* Effect.mapError(readTimeline(archive), toBackupError)
-  return timeline !== undefined && !(yield* readMarks(endpoint)).knows(timeline.last.log)
-})
-
 /** Makes an unused cluster new again, after it has lost the race for an empty archive. */
 const dropLostClaims = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
   const claims = (yield* onlyClaims(endpoint)) ?? []
-  if (claims.length > 0 && (yield* hasForeignLog(endpoint, archive))) yield* endpoint.records.update({ remove: claims })
+  const timeline = claims.length === 0 ? undefined : yield* Effect.mapError(readTimeline(archive), toBackupError)
+  if (timeline !== undefined && !(yield* readMarks(endpoint)).knows(timeline.last.log))
+    yield* endpoint.records.update({ remove: claims })
 })
 
 const attempt = Effect.fnUntraced(function* (options: ClusterStartOptions, writerScope: Scope.Scope) {
@@ -93,10 +89,7 @@ const attempt = Effect.fnUntraced(function* (options: ClusterStartOptions, write
   if (!hasNothing) yield* inRestOfWait(check(false))
   yield* inRestOfWait(Effect.repeat(Effect.sleep(joinCheckMs), { while: () => kept.newestNumber() === undefined }))
   if (kept.newestNumber() !== undefined) return kept
-  if (hasNothing && (yield* hasForeignLog(endpoint, archive))) {
-    const message = `another database has begun a backup in ${archive.name}. Name another archive for this cluster`
-    return yield* new BackupError({ message, code: "behind-archive" })
-  }
+  if (hasNothing) yield* check(true)
   yield* recordServing(endpoint, archive)
   return kept
 }, Effect.scoped)

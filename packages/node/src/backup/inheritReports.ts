@@ -15,20 +15,6 @@ const problem = "the directory has become a node of this cluster, and no writer 
 const onFiles = <A>(use: () => A) =>
   Effect.try({ try: use, catch: (error) => new KvError({ reason: "refused", message: String(error) }) })
 
-/** Checks for the folder of `reportFiles.ts` directly, so that a node without reports does not load the package `backup`. */
-const hasReports = (directory: string): boolean => existsSync(join(directory, "scheduler", "backups"))
-const loadReports = Effect.promise(() => import("@reefkv/backup/reports"))
-
-/** Returns the reports that a node has not passed on yet. `inheritReports` logs the failure to read them. */
-export const readInherited = Effect.fnUntraced(function* (directory: string | undefined) {
-  if (directory === undefined || !hasReports(directory)) return []
-  const { readReports } = yield* loadReports
-  return yield* Effect.orElseSucceed(
-    onFiles(() => readReports(directory)),
-    () => []
-  )
-})
-
 /**
  * Sends the directory's reports to the cluster, and deletes their files. It works in the background, because the
  * cluster may have no leader yet.
@@ -38,8 +24,10 @@ export const inheritReports = Effect.fnUntraced(function* (
   security: SecurityValues,
   address: string
 ) {
-  if (!hasReports(directory)) return
-  const { forgetReport, readReports } = yield* loadReports
+  // Check for the folder of `reportFiles.ts` directly, so that a node without reports does not load the package
+  // `backup`.
+  if (!existsSync(join(directory, "scheduler", "backups"))) return
+  const { forgetReport, readReports } = yield* Effect.promise(() => import("@reefkv/backup/reports"))
   const handOver = Effect.gen(function* () {
     for (const report of yield* onFiles(() => readReports(directory))) {
       const isContinued = (yield* askReports([address])).some((known) => replacesReport(known, report))

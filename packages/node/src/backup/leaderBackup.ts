@@ -12,7 +12,6 @@ import { Effect, Layer, Option, Queue, Schedule, Schema } from "effect"
 import { makeAskStores } from "./askStores.ts"
 import { type BackupValues, backupArchive, loadBackups } from "./backupArchive.ts"
 import { ClusterStart, type Hold } from "./ClusterStart.ts"
-import { readInherited } from "./inheritReports.ts"
 
 const reportEveryMs = 1_000
 /** While a backup makes no progress, the warning is logged again at this interval. */
@@ -91,13 +90,11 @@ interface Leader {
   readonly values: BackupValues
   readonly name: string
   readonly archive: Archive
-  /** The reports of the embedded database that has become this node. */
-  readonly inherited: ReadonlyArray<BackupReport>
 }
 
 /** Starts the backup's part of one term. */
 const leadBackup = Effect.fnUntraced(function* (
-  { archive, inherited, name, values }: Leader,
+  { archive, name, values }: Leader,
   scheduler: SchedulerServiceShape,
   endpoint: Effect.Effect<string>
 ) {
@@ -172,7 +169,7 @@ const leadBackup = Effect.fnUntraced(function* (
         connect,
         restore: mayRestore ? restore(onRestoring) : undefined,
         startWriter,
-        reports: earlier === undefined ? inherited : [earlier],
+        reports: earlier === undefined ? [] : [earlier],
         isWithheld: isHeld
       }),
     save: reportNow,
@@ -193,11 +190,11 @@ const leadBackup = Effect.fnUntraced(function* (
 
 /**
  * Prepares the backup that this process runs when it leads. Fails if the settings are wrong. `name` identifies this
- * process in reports, and `directory` is that of its node. The returned `gate` keeps clients out of a starting cluster.
+ * process in reports. The returned `gate` keeps clients out of a starting cluster.
  */
-export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValues, name: string, directory?: string) {
+export const makeLeaderBackup = Effect.fnUntraced(function* (values: BackupValues, name: string) {
   const archive = yield* backupArchive(values)
-  const leader = archive && { values, name, archive, inherited: yield* readInherited(directory) }
+  const leader = archive && { values, name, archive }
   let start: ClusterStart<KeptBackup> | undefined
   const startBackup: MemberServerOptions["startBackup"] = Effect.fnUntraced(function* (scheduler, endpoint) {
     const led = leader && (yield* leadBackup(leader, scheduler, endpoint))

@@ -1,6 +1,5 @@
 /** The layers of one scheduler, from its configuration: engine, scheduler and server. */
 
-import { dirname } from "node:path"
 import { expandHome } from "@reefkv/base"
 import { Security } from "@reefkv/rpc"
 import { layerNotices, validateSchedulerConfig } from "@reefkv/scheduler"
@@ -115,11 +114,7 @@ export const memberProcess = (
               (text) => new ConfigProblems({ problems: [`security: ${text}`], mayPass: true })
             )
       const dashboard = { connectKeys, files: dashboardFiles, publicNames }
-      const { gate, startBackup } = yield* makeLeaderBackup(
-        values.backup,
-        seats.seat.name,
-        node && dirname(files.directory)
-      )
+      const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
       const { leaderLease } = values.server
       const options = { host, port, ...seats, config: values.schedule, leaderLease, dashboard, peers, startBackup }
       return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)
