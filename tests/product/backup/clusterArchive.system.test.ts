@@ -1,9 +1,11 @@
 /** Which of the clusters that name one archive serves: the table of decision 42, with real processes. */
 import { expect, test } from "bun:test"
 import { cpSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { connect, open } from "../../../packages/reefkv/src/index.ts"
 import { huntTest } from "../../../scripts/sample.ts"
+import { checkoutOf, previousRelease } from "../releases/checkout.ts"
 import { following, rowsIn } from "./archiveChecks.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"
@@ -29,6 +31,21 @@ const failureOf = (call: Promise<unknown>) =>
     (error) => error
   )
 const served = (db) => awaitCondition("the cluster serves", () => order(db))
+const isWell = (pd: string) =>
+  awaitCondition(
+    "all is well",
+    async () => (await (await fetch(`http://${pd}/status`)).json()).is_well || undefined,
+    90_000
+  )
+const setOutage = (to: string, isOn: boolean) => {
+  if (isOn) {
+    renameSync(to, `${to}.away`)
+    writeFileSync(to, "not a folder")
+  } else {
+    rmSync(to)
+    renameSync(`${to}.away`, to)
+  }
+}
 const putBack = (programs, copy: string, name: string) => {
   rmSync(programs.at(name), { recursive: true })
   cpSync(programs.at(copy), programs.at(name), { recursive: true })
@@ -79,10 +96,12 @@ test(
     expect(await rowsIn(programs.at("manual"))).toBe(1)
     expect(await node.stop()).toMatchObject({ code: 0, stderr: expect.stringContaining("has not served") })
 
-    await third.start(restoring)
+    // The recipe of the guides. On Kubernetes the command comes from the log of an unready pod, and runs in that pod.
+    const pod = await third.start(restoring, "--probe-addr", freeAddresses(1)[0])
+    const [, command] = await pod.waitForLine(/not ready: .*`reefkv (ctl backup declare-dead [^`]*)`/)
     await using last = await third.connect()
-    const [, command] = /`reefkv ctl (.*)`/.exec((await failureOf(order(last))).message)
-    expect(await programs.ctl(...command.split(" "))).toMatchObject({ code: 0 })
+    const variables = { REEFKV_BACKUP_TO: to, REEFKV_BACKUP_RESTORE_IF_EMPTY: "true" }
+    expect(await programs.reefkv(command.split(" "), variables).awaitEnd()).toMatchObject({ code: 0 })
     expect(await served(last)).toBe(5)
     await last.flushBackup()
     expect(await rowsIn(to)).toBe(5)
@@ -105,17 +124,11 @@ huntTest(
       await order(old)
       return before.toISOString()
     })()
-    const outage = (isOn: boolean) => {
-      if (isOn) renameSync(to, `${to}.away`)
-      if (isOn) writeFileSync(to, "not a folder")
-      else rmSync(to)
-      if (!isOn) renameSync(`${to}.away`, to)
-    }
     const cluster = makeNode(programs, "new")
-    outage(true)
+    setOutage(to, true)
     let node = await cluster.start()
     await node.waitForLine(/the cluster does not serve/)
-    outage(false)
+    setOutage(to, false)
     await using db = await cluster.connect()
     await awaitCondition("the refusal", async () => (await failureOf(order(db))).code === "behind-archive" || undefined)
     expect(await programs.ctl("--pd", cluster.pd, "restore", to, "--at", at)).toMatchObject({ code: 0 })
@@ -123,10 +136,10 @@ huntTest(
     await db.flushBackup()
     await node.stop()
 
-    outage(true)
+    setOutage(to, true)
     node = await cluster.start()
     expect(await order(db)).toBe(3)
-    outage(false)
+    setOutage(to, false)
     await awaitCondition("a flush", () => db.flushBackup().then(() => true))
     expect(await rowsIn(to)).toBe(3)
   },
@@ -178,21 +191,15 @@ huntTest(
         },
         90_000
       )
-    const isWell = () =>
-      awaitCondition(
-        "all is well",
-        async () => (await (await fetch(`http://${peers[0]}/status`)).json()).is_well || undefined,
-        90_000
-      )
     const nodes = await Promise.all([0, 1, 2].map(start))
-    await isWell()
+    await isWell(peers[0])
     await using db = await connect(peers, { timeoutMs: 30_000, onEvent() {} })
     await order(db)
     await nodes[2].kill()
     rmSync(programs.at("node2"), { recursive: true })
     nodes[2] = await start(2)
     await order(db)
-    await isWell()
+    await isWell(peers[0])
 
     const copyOpens = async () => {
       await using copy = await open({ backup: { to, restoreIfEmpty: true }, onEvent() {} })
@@ -224,6 +231,45 @@ huntTest(
     await succeeds("member", "keep-alone", "--force")
     await succeeds("unsafe", "remove-failed-stores", ...dead, "--accept-loss")
     expect(await served(db)).toBeGreaterThan(2)
+  },
+  timeoutMs
+)
+
+huntTest(
+  "a rolling upgrade fails no write, although the archive is away, and the upgraded cluster records its close",
+  async () => {
+    await using programs = makePrograms()
+    const [peers, to] = [freeAddresses(3), programs.at("archive")]
+    const previous = join(await checkoutOf(previousRelease.commit), "packages/reefkv/src/cli/reefkv.ts")
+    const start = async (i: number, run) => {
+      const place = ["--data", `node${i}`, "--host", peers[i], "--peers", peers.join()]
+      const node = run(["node", ...place, "--backup.to", to, restoring])
+      await node.waitForLine(/^node of cluster/)
+      return node
+    }
+    const nodes = await Promise.all([0, 1, 2].map((i) => start(i, (args) => programs.start(previous, args))))
+    await isWell(peers[0])
+    await using db = await connect(peers, { timeoutMs: 30_000, onEvent() {} })
+    await following(db)
+    setOutage(to, true)
+    let rows = 0
+    for (const i of [0, 1, 2]) {
+      expect(await nodes[i].stop()).toMatchObject({ code: 0 })
+      nodes[i] = await start(i, programs.reefkv)
+      await awaitCondition("the new node leads", async () => {
+        await fetch(`http://${peers[i]}/pd/api/v1/leader/transfer/${peers[i]}`, { method: "POST" })
+        return (await (await fetch(`http://${peers[i]}/pd/api/v1/leader`)).json()).name === peers[i] || undefined
+      })
+      await using late = await connect(peers, { timeoutMs: 30_000, onEvent() {} })
+      await order(late)
+      rows = await order(db)
+    }
+    expect(programs.output()).not.toMatch(/checks its archive|does not serve/)
+    setOutage(to, false)
+    await awaitCondition("a flush", () => db.flushBackup().then(() => true))
+    for (const { code, stderr } of await Promise.all(nodes.map((node) => node.stop()))) expect(code, stderr).toBe(0)
+    await using copy = await open({ backup: { to, restoreIfEmpty: true }, onEvent() {} })
+    expect([rows, (await look(copy)).rows]).toEqual([6, 6])
   },
   timeoutMs
 )
