@@ -1,7 +1,7 @@
 /** The story of guideStory.ts with three nodes. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
-import { freeAddresses } from "@reefkv/node/testing"
+import { awaitCondition, freeAddresses } from "@reefkv/node/testing"
 import { minioPath, startMinio, withMinio } from "../../../packages/backup/src/archive/testing/minio.ts"
 import { argumentsWith, expectNoSecret, secretsOf, shopOf, tell, timeoutMs } from "./guideStory.ts"
 import { makePrograms } from "./programs.ts"
@@ -31,7 +31,15 @@ test.skipIf(minioPath === undefined)(
         await Promise.all(nodes.map((node) => node.kill()))
         rmSync(programs.at("nodes"), { recursive: true })
       },
-      startAgain: startAll
+      startAgain: async () => {
+        await startAll()
+        const refusal = () => /`reefkv ctl (backup declare-dead .*?)`/.exec(programs.output()) ?? undefined
+        const [, command] = await awaitCondition("the refusal of the new cluster", refusal, 60_000)
+        const { code, text } = await programs.ctl(...command.split(" "))
+        expect(code, text).toBe(0)
+        const isServing = async () => (await programs.ctl("--pd", peers.join(), "status")).code === 0 || undefined
+        await awaitCondition("the restored cluster", isServing, 90_000)
+      }
     })
     const paths = ["/status", "/backups", "/metrics", "/pd/api/v1/config"]
     const pages = await Promise.all(paths.map(async (path) => (await fetch(`http://${peers[0]}${path}`)).text()))

@@ -14,5 +14,10 @@ export const broken: ReadonlyArray<Broken> = [
     suite: "conduit",
     test: "conduit.system.test.ts: conduit: lists filter and page, and the feed has the followed authors",
     change: "`find` refuses an undefined list in `anyOf`"
+  },
+  {
+    suite: "continuous backup",
+    test: "guideCluster.system.test.ts: three nodes",
+    change: "that has not recorded its close"
   }
 ]
