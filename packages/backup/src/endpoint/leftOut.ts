@@ -53,7 +53,7 @@ export const leftOutOfCluster = Effect.fnUntraced(function* (pd: PdClient, { for
     leftOut.push(`${plural(others.length, "other keyspace")} (${names}). Back up each with --keyspace.`)
   }
   if (!isWholeCluster(form)) {
-    leftOut.push("the keys of etcd's API and the resource groups. A backup without --keyspace has them.")
+    leftOut.push("the keys of etcd's API and the resource groups. The backup of the keyspace DEFAULT has them.")
   }
   // Detect TiDB by the etcd keys in which it keeps the version of its schema.
   if (form.apiVersion === "V2" && (yield* hasEtcdKeys(pd, "/tidb/ddl/"))) {
