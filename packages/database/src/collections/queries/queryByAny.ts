@@ -55,8 +55,8 @@ const searchesOf = (whole: Search, fields: IndexFields, values: Iterable<unknown
 }
 
 /**
- * Creates the query. With `keyPrefix`, only the entries of rows whose keys have that prefix are read. `keyPrefix`
- * requires a non-unique index, and the caller must still test the keys.
+ * Creates the query. Only `find` passes `ofFind`. With `keyPrefix`, only the entries of rows whose keys have that prefix
+ * are read. `keyPrefix` requires a non-unique index, and the caller must still test the keys.
  */
 export const queryByAny = (
   shapes: Shapes,
@@ -65,8 +65,9 @@ export const queryByAny = (
   values: Iterable<unknown>,
   { reverse = false }: Pick<FindOptions, "reverse">,
   cursor: unknown,
-  keyPrefix?: Uint8Array
+  ofFind?: { readonly keyPrefix: Uint8Array | undefined }
 ): Query => {
+  const keyPrefix = ofFind?.keyPrefix
   const { name: collection } = definition
   const whole = searchOf(definition, fields, {}, reverse)
   const searches = searchesOf(whole, fields, values)
@@ -95,7 +96,7 @@ export const queryByAny = (
         const range = rangeAfterCursor(rowRange, rows, after, reverse)
         return finderInRows(() => scanRows(view, range, undefined, reverse), has)
       }
-      await shapes.indexes.checkVersion(definition, index, view)
+      await shapes.indexes.checkVersion(definition, index, view, ofFind === undefined)
       const stored = index.field === whole.name ? searches : searches.map((search) => inIndex(search, index.field))
       const opened = { after, collection, gaps, has, hasPaths, index, keyPrefix, reverse, searches: stored, view }
       return finderInIndex(opened)

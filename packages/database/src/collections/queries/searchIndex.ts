@@ -273,7 +273,10 @@ export const searchIndex = async function* (
 
 /** Like `hitsInIndex`. At the start of a search, also checks that the definition fits the stored shape. */
 const nextHits = (shapes: Shapes, view: KvSnapshot, search: Search, range: Range, size: number, index: ReadyIndex) => {
-  const checking = range === search.range ? shapes.indexes.checkVersion(search.definition, index, view) : undefined
+  const checking =
+    range === search.range
+      ? shapes.indexes.checkVersion(search.definition, index, view, "value" in search.bounds)
+      : undefined
   const readHits = () => hitsInIndex(view, search, range, size, index.isUnique)
   // The async wrapper turns a synchronous exception of the read into a rejection, so that a rejection of `checking` is
   // still handled.

@@ -152,14 +152,20 @@ export class ReadyIndexes {
   /**
    * Checks that the definition still fits the shape that the reader sees. A newer program writes rows in its version
    * without waiting for the lease, and an older program's index can lack those rows. So each search also reads the
-   * shape, concurrently with its first entries. The same holds for a value of another type. Returns undefined if the check has completed synchronously.
+   * shape, concurrently with its first entries. The same holds for a value of another type, unless the search is for
+   * equal values. Returns undefined if the check has completed synchronously.
    */
-  checkVersion(definition: AnyCollection, index: ReadyIndex, reader: KvSnapshot): Promise<void> | undefined {
+  checkVersion(
+    definition: AnyCollection,
+    index: ReadyIndex,
+    reader: KvSnapshot,
+    isForValues: boolean
+  ): Promise<void> | undefined {
     const check = (bytes: Uint8Array | undefined): undefined => {
       if (bytes === undefined || equalBytes(bytes, index.shapeBytes)) return
       const shape = decodeShape(definition.name, bytes)
       checkFit(shape, definition)
-      if (index.hasOtherTypes) return
+      if (isForValues || index.hasOtherTypes) return
       const mistyped = statedFieldsOf(definition, index.need.field, index.field).find((one) => isInDoubt(shape, one))
       if (mistyped === undefined) return
       this.onOtherShape(definition)

@@ -196,6 +196,21 @@ test("getBy still finds the other rows by the index", async () => {
   expect(await db.in(define(z.string())).getBy("at", "2")).toEqual([[2], { shop: "a", at: "2" }])
 })
 
+test.each([
+  ["by(...).count", (table) => table.by("at", "1").count(), 1],
+  ["by(...).keys", (table) => table.by("at", "1").keys(), [[1]]],
+  ["by(...).values", (table) => table.by("at", "1").values(), [{ shop: "a", at: "1" }]],
+  ["byAny", (table) => table.byAny("at", ["1", "2"]).keys(), [[1]]],
+  ["find with anyOf", (table) => table.find({}, { anyOf: { at: ["1", "2"] } }).count(), "invalid-value"]
+])("the first %s after a write of another type answers like the later ones", async (_, search, expected) => {
+  const define = versions(layouts["an index"])
+  const table = world.process().in(define(z.string()))
+  await table.put(1, { shop: "a", at: "1" })
+  await search(table)
+  await world.process().in(define(z.number())).put(2, { shop: "a", at: 2 })
+  for (let i = 0; i < 2; i++) expect(await search(table).catch(({ reason }) => reason)).toEqual(expected)
+})
+
 test("the elements of an array and nested fields are listed too", async () => {
   const [define, db] = [versions({ index: ["at[].day"] }), world.process()]
   const withDays = (day) => db.in(define(z.array(z.object({ day }))))
