@@ -4,7 +4,7 @@
  *
  * The invariant: once an index is filled, each stored value of a listed field has a listed type. The list begins with the
  * types that the schema states when the index is added. A write or a backfill adds any other type before it commits. Only
- * checkTypes.ts removes types, and makes the list for an index that has none.
+ * checkTypes.ts and a downgrade remove types, and only the former makes the list for an index that has none.
  */
 
 import { aheadOfOthers, outsideTransaction, type Store } from "@reefkv/client"
@@ -18,7 +18,7 @@ import { type Need, searchedIn } from "./fitShape.ts"
 import { type FieldTypes, readShape, type StoredShape, writeShape } from "./storedShape.ts"
 import type { Target } from "./Target.ts"
 
-type Place = Pick<FieldTypes, "at" | "index">
+export type Place = Pick<FieldTypes, "at" | "index">
 
 /** A field of a stored index, with what a definition says about it. */
 export type StatedField = Place & TypedField & { readonly declared: string }

@@ -189,6 +189,33 @@ test("both versions keep the index while a second type is deployed in two steps"
   expect(await usesIndex(newer, "")).toBe(true)
 })
 
+test("the first list that a union makes leaves the index to a version with one type", async () => {
+  const define = versions(layouts["an index"])
+  await world.process().in(define(z.string())).put(1, { shop: "a", at: "1" })
+  await forgetTypes(define(z.string()))
+  await world
+    .process()
+    .in(define(z.string().or(z.number())))
+    .put(2, { shop: "a", at: "2" })
+  await world.clock.pause(1_000)
+  expect(await listedIn(define(z.string()))).toEqual([["string"]])
+  expect(await usesIndex(world.process().in(define(z.string())), "")).toBe(true)
+})
+
+test.each(["string", "date"])(
+  "a downgrade from a %s gives the index back to a program that only reads",
+  async (type) => {
+    const [define, db, [schema, of]] = [versions(layouts["an index"]), world.process(), types[type]]
+    const migration = { up: (row) => ({ ...row, at: of(row.at) }), down: (row) => ({ ...row, at: Number(row.at) }) }
+    const newer = define(schema, { migrations: [migration] })
+    await db.in(define(z.number())).put(1, { shop: "a", at: 1 })
+    await db.upgrade(newer)
+    await db.downgrade(newer, { migrations: 0 })
+    expect(await listedIn(newer)).toEqual([["number"]])
+    expect(await usesIndex(world.process().in(define(z.number())), 0)).toBe(true)
+  }
+)
+
 test("getBy still finds the other rows by the index", async () => {
   const [define, db] = [versions(layouts["a unique index"]), world.process()]
   await db.in(define(z.number())).put(1, { shop: "a", at: 1 })
