@@ -4,6 +4,7 @@
  */
 import { fieldValuesOf } from "../../format/indexEntries.ts"
 import { rowKeyOf } from "../../format/layout.ts"
+import { isLiteralInShape } from "../../format/pathsInShape.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { typeOf } from "../definitions/typedFields.ts"
 import { valueOrStored } from "../rows/readValue.ts"
@@ -14,7 +15,7 @@ import { forEachRow } from "./forEachRow.ts"
 import { outlastLease, type ShapeWork } from "./ShapeWork.ts"
 
 /** Collects the types that a pass over the rows finds in some fields. */
-export class FoundTypes<Field extends Place> {
+class FoundTypes<Field extends Place> {
   private readonly fields: ReadonlyArray<
     Place & { readonly valuesOf: (row: unknown) => ReadonlyArray<unknown>; readonly found: Set<string> }
   >
@@ -36,6 +37,14 @@ export class FoundTypes<Field extends Place> {
     })
   }
 }
+
+/** Begins to list all types anew in a downgrade. Those of the new form would keep the older program from its indexes. */
+export const withEmptyChecks = ({ types }: StoredShape): StoredShape["types"] =>
+  types?.map((one) => ({ ...one, checking: [] }))
+
+/** Returns the collector for such a pass, which notes the rows as they are stored. */
+export const storedTypesOf = (shape: StoredShape): FoundTypes<Place> =>
+  new FoundTypes(shape.types ?? [], ({ at, index }) => fieldValuesOf(index, at, isLiteralInShape(shape, index)))
 
 /** Checks the definition's fields that are in doubt or have no list. Call it inside `Indexer.alone`. */
 export const checkTypes = async (work: ShapeWork, definition: AnyCollection): Promise<void> => {

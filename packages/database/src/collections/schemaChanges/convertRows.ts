@@ -7,6 +7,7 @@
  * writes were refused. Each step can be repeated after an interruption.
  */
 import { CollectionError } from "../../errors/errors.ts"
+import { decodeValue } from "../../format/values.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { fieldsOf } from "../definitions/indexEntries.ts"
 import { unchangedSince } from "../definitions/references.ts"
@@ -33,6 +34,7 @@ import { declaredNameOf } from "../shapes/twinIndex.ts"
 import { Unconverted } from "../shapes/uniqueFields.ts"
 import { backfill } from "./backfill.ts"
 import { formIn, rowIn, tryOldForm } from "./changeVersion.ts"
+import { storedTypesOf, withEmptyChecks } from "./checkTypes.ts"
 import { forEachRow, type Visit } from "./forEachRow.ts"
 import { IndexDryRun } from "./IndexDryRun.ts"
 import type { Indexer } from "./Indexer.ts"
@@ -113,8 +115,11 @@ class Conversion {
     const unfit = checkedEarly ?? (await this.dryRun())
     await removeIndexes(work, collection, (shape, index) => unfit.has(index.field) || isDroppedIn(shape, index))
     work.shapes.forget(collection)
+    const { stored } = await work.shapes.current(collection)
+    const found = stored.downgradingTo === undefined ? undefined : storedTypesOf(stored)
     const convertRow: Visit = async (txn, packed, row) => {
-      if (row.version === version) return
+      // The write below lists the types of the other rows.
+      if (row.version === version) return found?.note(decodeValue(row.encoded))
       const { limit, target } = await work.shapes.current(collection)
       txn.limitCommit(limit)
       // Pass the old row with the new version, so that an existing orphan does not stop the conversion.
@@ -129,7 +134,7 @@ class Conversion {
     await forEachRow(work.store, collection, work.signal, convertRow, { visitExpired })
     const [refused] = await backfill(work, collection)
     if (refused !== undefined) throw refused.error
-    await this.change((shape) => this.finished(shape))
+    await this.change((shape) => ({ ...this.finished(shape), ...(found && { types: found.listedIn(shape) }) }))
   }
 
   /** Throws if a converted row would not fit an index. Returns the indexes that a downgrade must remove. */
@@ -181,6 +186,7 @@ class Conversion {
       downgradingTo: version < newest ? version : undefined,
       upgradingFrom: oldest,
       suspended: undefined,
+      types: version < newest ? withEmptyChecks(shape) : shape.types,
       references: version < newest ? shape.references : migratedReferences(shape, definition, version),
       fresh,
       unique: shape.unique.filter((field) => !mayChange({ field, unique: true })),

@@ -202,19 +202,19 @@ test("the first list that a union makes leaves the index to a version with one t
   expect(await usesIndex(world.process().in(define(z.string())), "")).toBe(true)
 })
 
-test.each(["string", "date"])(
-  "a downgrade from a %s gives the index back to a program that only reads",
-  async (type) => {
-    const [define, db, [schema, of]] = [versions(layouts["an index"]), world.process(), types[type]]
+describe.each(["an index", "a unique index"])("a downgrade with %s", (layout) => {
+  test.each(["string", "date"])("from a %s gives the index back to a program that only reads", async (type) => {
+    const [define, db, [schema, of]] = [versions(layouts[layout]), world.process(), types[type]]
     const migration = { up: (row) => ({ ...row, at: of(row.at) }), down: (row) => ({ ...row, at: Number(row.at) }) }
     const newer = define(schema, { migrations: [migration] })
     await db.in(define(z.number())).put(1, { shop: "a", at: 1 })
+    await db.indexed(newer)
     await db.upgrade(newer)
     await db.downgrade(newer, { migrations: 0 })
     expect(await listedIn(newer)).toEqual([["number"]])
     expect(await usesIndex(world.process().in(define(z.number())), 0)).toBe(true)
-  }
-)
+  })
+})
 
 test("getBy still finds the other rows by the index", async () => {
   const [define, db] = [versions(layouts["a unique index"]), world.process()]
