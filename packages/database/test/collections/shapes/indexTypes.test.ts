@@ -178,6 +178,23 @@ test("a program that writes finds out by itself that the rows were corrected", a
   expect(await usesIndex(table, new Date(0))).toBe(true)
 })
 
+test("searches start at most one check a minute while a row has the wrong type", async () => {
+  const [define, db] = [versions(layouts["an index"]), world.process()]
+  await db.in(define(z.number())).put(1, { shop: "a", at: 1 })
+  const definition = define(z.date())
+  await db.in(definition).put(2, { shop: "a", at: new Date(2) })
+  await world.clock.pause(1_000)
+  const changesAfterSearch = async () => {
+    await usesIndex(db.in(definition), new Date(0))
+    await world.clock.pause(1_000)
+    return (await readShape(world.store.snapshot(), definition.name)).changes
+  }
+  const first = await changesAfterSearch()
+  expect(await changesAfterSearch()).toBe(first)
+  await world.clock.pause(60_000)
+  expect(await changesAfterSearch()).toBeGreaterThan(first)
+})
+
 test("both versions keep the index while a second type is deployed in two steps", async () => {
   const define = versions(layouts["an index"])
   const [older, newer] = [z.string(), z.string().or(z.number())].map((at) => world.process().in(define(at)))
