@@ -11,7 +11,7 @@ import type { Index } from "../definitions/indexEntries.ts"
 import { asStored, checkFit, demandsOf, type Need, searchedIn } from "./fitShape.ts"
 import type { IndexWarnings } from "./IndexWarnings.ts"
 import { mayHaveUnlisted } from "./indexDefaults.ts"
-import { endsHaveOtherType, isInDoubt, isUnlisted, statedFieldsOf } from "./indexTypes.ts"
+import { endsHaveOtherType, isInDoubt, isUnlisted, type StatedField, statedFieldsOf } from "./indexTypes.ts"
 import { decodeShape, type StoredShape } from "./storedShape.ts"
 import type { FieldDefault } from "./Target.ts"
 
@@ -40,6 +40,7 @@ export interface ReadyIndex extends Index {
    */
   readonly rowPrefix: Uint8Array
   readonly sortKeyStart: number
+  readonly stated: ReadonlyArray<StatedField>
   /** True if a field may have values of another type than the schema states. Only a search for a value can use it then. */
   readonly hasOtherTypes: boolean
   /** The fields whose gaps a search must read too. */
@@ -108,6 +109,7 @@ export class ReadyIndexes {
     if (mistyped === undefined) this.sampled.add(need)
     else this.shapes.onOtherTypes(definition)
     const index = {
+      stated: fields,
       hasOtherTypes: mistyped !== undefined,
       field: name,
       isUnique: shape.unique.includes(name),
@@ -136,12 +138,13 @@ export class ReadyIndexes {
 
   /**
    * A transaction searches by the shape in its snapshot, but writes by the newest shape. So it can use an index only if
-   * the index is ready in both.
+   * the index is ready in both, and if its own writes cannot have added a wrong type.
    */
   private mayLackOwnWrites(definition: AnyCollection, index: ReadyIndex, { isolation }: ShapeReader): boolean {
     const newest = isolation === undefined ? undefined : this.shapes.newestOf(definition.name)
-    if (newest === undefined || newest.changes <= index.changes) return false
-    return searchedIn(newest, definition, index.need) !== index.field
+    if (newest === undefined || newest.changes < index.changes) return false
+    if (!index.hasOtherTypes && index.stated.some((one) => isInDoubt(newest, one))) return true
+    return newest.changes > index.changes && searchedIn(newest, definition, index.need) !== index.field
   }
 
   /** Discards the results of `likelyIndex`. Called when a reader has found a different shape. */
@@ -166,7 +169,7 @@ export class ReadyIndexes {
       const shape = decodeShape(definition.name, bytes)
       checkFit(shape, definition)
       if (isForValues || index.hasOtherTypes) return
-      const mistyped = statedFieldsOf(definition, index.need.field, index.field).find((one) => isInDoubt(shape, one))
+      const mistyped = index.stated.find((one) => isInDoubt(shape, one))
       if (mistyped === undefined) return
       this.onOtherShape(definition)
       const { field, stated } = mistyped

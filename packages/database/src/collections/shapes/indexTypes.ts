@@ -107,7 +107,12 @@ const typesInAll = ({ checking, listed }: FieldTypes): Set<string> =>
   new Set(listed?.filter((type) => checking?.includes(type) !== false) ?? checking)
 
 /** Returns the function that keeps the invariant for the rows that are written under this shape. */
-export const typeListerOf = (store: Store, collection: string, shape: StoredShape): Target["listTypes"] => {
+export const typeListerOf = (
+  store: Store,
+  collection: string,
+  shape: StoredShape,
+  onAdded?: () => Promise<unknown>
+): Target["listTypes"] => {
   const fields = shape.types?.map((one) => ({ place: one, known: typesInAll(one), valuesOf: valuesIn(shape, one) }))
   if (fields === undefined) return undefined
   const listTypes = (row: unknown, version: number): Promise<void> | undefined => {
@@ -115,7 +120,9 @@ export const typeListerOf = (store: Store, collection: string, shape: StoredShap
       for (const value of valuesOf(row, version)) {
         const type = typeOf(value)
         if (known.has(type)) continue
-        const adding = outsideTransaction(() => aheadOfOthers(() => addType(store, collection, place, type)))
+        const adding = outsideTransaction(() =>
+          aheadOfOthers(() => addType(store, collection, place, type)).then(onAdded)
+        )
         return adding.then(() => {
           known.add(type)
           return listTypes(row, version)

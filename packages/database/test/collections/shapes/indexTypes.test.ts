@@ -273,3 +273,27 @@ test.each([
   await db.indexed(definition)
   expect(await usesIndex(db.in(definition), 0)).toBe(true)
 })
+
+test.each(["serializable", "snapshot"])(
+  "a %s transaction does not search past its own write of another type",
+  async (isolation) => {
+    const [define, db] = [versions(layouts["an index"]), world.process()]
+    const [dated, numbered] = [define(z.date()), define(z.number())]
+    await db.indexed(dated)
+    const search = async (tx) => {
+      await tx
+        .in(dated)
+        .find({}, { to: { at: new Date(9) } })
+        .count()
+      await tx.in(numbered).put(1, { shop: "a", at: 1 })
+      await expect(
+        tx
+          .in(dated)
+          .find({}, { to: { at: new Date(9) } })
+          .count()
+      ).rejects.toMatchObject(refusal)
+      throw new Error("rolled back")
+    }
+    await expect(db.transaction(search, { isolation })).rejects.toThrow("rolled back")
+  }
+)
