@@ -118,6 +118,7 @@ export const nodeParts = Effect.fnUntraced(function* (
     log,
     tracing,
     security,
+    recovery: { acceptLoss: values.recovery.acceptLoss },
     raftstore
   }
   const member: SchedulerValues = {

@@ -83,6 +83,7 @@ export const storeProcess = (
           tracer,
           gracefulShutdownMs: server.gracefulShutdownTimeoutMs,
           apiVersion: apiVersions[storage.apiVersion],
+          acceptedLoss: values.recovery.acceptLoss,
           storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },
           store: values.raftstore
         },

@@ -105,6 +105,9 @@ export class Regions {
   heirOf(id: RegionId): metapb.Region | undefined {
     return this.heirs.get(id)
   }
+  forgetMerges(): void {
+    this.heirs.clear()
+  }
   onStore(storeId: StoreId): Readonly<StoreRegions> {
     return this.byStore.get(storeId) ?? noRegions
   }

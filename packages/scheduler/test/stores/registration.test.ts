@@ -135,6 +135,34 @@ test("an older copy of the only store is refused even if it wants to keep its pe
     })
   ))
 
+test("after an accepted loss, a region that was merged since the copy is known again", () =>
+  run(
+    Effect.gen(function* () {
+      const { service } = yield* startScheduler(new MemoryDisk())
+      yield* bootstrap(service)
+      yield* service.putStore(makeStore(1, { run: runOf() }))
+      const inCopy = [makeRegion(4, "", "m", { version: 2 }), makeRegion(2, "m", "", { version: 2 })]
+      for (const region of [...inCopy, makeRegion(2, "", "", { version: 4 })])
+        yield* service.regionHeartbeat(heartbeatOf(region))
+      yield* TestClock.adjust(4_000)
+      yield* service.putStore(makeStore(1, { run: runOf({ id: 2, isOlderCopy: true, acceptsLoss: true }) }))
+      for (const region of inCopy) yield* service.regionHeartbeat(heartbeatOf(region))
+      expect((yield* service.regions).map(({ region }) => region)).toEqual(inCopy)
+    })
+  ))
+
+test("an older copy cannot accept its loss beside another store", () =>
+  run(
+    Effect.gen(function* () {
+      const { service } = yield* startScheduler(new MemoryDisk())
+      yield* bootstrap(service)
+      for (const id of [1, 4]) yield* service.putStore(makeStore(id, { run: runOf() }))
+      yield* TestClock.adjust(4_000)
+      const older = makeStore(4, { run: runOf({ id: 2, isOlderCopy: true, acceptsLoss: true }) })
+      expect((yield* refusalOf(service.putStore(older))).message).toContain("not the cluster's only store")
+    })
+  ))
+
 test("a scheduler remembers the mark of a heartbeat over a restart, and refuses a lower one", () =>
   run(
     Effect.gen(function* () {

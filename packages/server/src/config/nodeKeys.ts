@@ -68,6 +68,7 @@ export const nodeKeys = {
   raftstore,
   backup: schedulerKeys.backup,
   recovery: {
+    ...storeKeys.recovery,
     clusterId: text(
       "",
       "Set this only after the schedulers' data is lost on all nodes. The nodes then create a new scheduler group for the cluster with this id."

@@ -83,6 +83,12 @@ export const storeKeys = {
     )
   },
   security: securityKeys,
+  recovery: {
+    acceptLoss: text(
+      "",
+      "Starts an older copy of a cluster's only store, and gives up the writes since the copy. The value is the number that the refusal names, and works once."
+    )
+  },
   raftstore: following<StoreConfig>(completeRaftstore, {
     raftTickMs: durationMs(d.raftTickMs, "The length of a Raft tick."),
     heartbeatTicks: integer(d.heartbeatTicks, "The number of ticks between two heartbeats of a leader."),

@@ -417,6 +417,8 @@ export interface StoreRun {
   abilities: StoreAbilities | undefined
   /** Absent for a store of 0.14, and for a store that cannot read its data. */
   usage: StoreUsage | undefined
+  /** The cluster's only store is an older copy, and keeps its peers, because the operator has accepted the loss. */
+  acceptsLoss: boolean
 }
 
 function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
@@ -431,7 +433,8 @@ function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
     isProbe: partial.isProbe ?? false,
     endedAt: partial.endedAt ?? "",
     abilities: partial.abilities,
-    usage: partial.usage
+    usage: partial.usage,
+    acceptsLoss: partial.acceptsLoss ?? false
   }
 }
 
@@ -439,6 +442,10 @@ export function writeStoreRun(m: StoreRun, w: Writer): void {
   if (m.endedAt !== "") {
     w.string(m.endedAt)
     w.tag(162)
+  }
+  if (m.acceptsLoss) {
+    w.bool(m.acceptsLoss)
+    w.tag(88)
   }
   if (m.usage !== undefined) {
     const start = w.mark()
@@ -498,7 +505,8 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
     isProbe: false,
     endedAt: "",
     abilities: undefined,
-    usage: undefined
+    usage: undefined,
+    acceptsLoss: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -542,8 +550,11 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
         r.leave(to)
         break
       }
+      case 88:
+        m.acceptsLoss = r.bool()
+        break
       default:
-        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20])
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 20])
     }
   }
   return m

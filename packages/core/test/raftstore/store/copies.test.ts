@@ -12,8 +12,8 @@ import { bytes } from "../support/values.ts"
 const run = (program) =>
   Effect.gen(program).pipe(Effect.scoped, Effect.provide([TestClock.layer(), Logger.layer([])]), Effect.runPromise)
 
-const schedulerOn = Effect.fnUntraced(function* (disk, options = {}) {
-  const service = yield* Effect.provideService(makeScheduler(options), Engine, makeMemoryEngine({ disk }))
+const schedulerOn = Effect.fnUntraced(function* (disk) {
+  const service = yield* Effect.provideService(makeScheduler({}), Engine, makeMemoryEngine({ disk }))
   return { service, cluster: yield* makeLocalClient(service) }
 })
 const messageOf = (exit) => (Exit.isFailure(exit) ? Cause.squash(exit.cause).message : "no failure")
@@ -74,27 +74,58 @@ test("a process ends if it was restored to an earlier state together with its me
     expect(messageOf(yield* answerOf(Effect.exit(store.stopped)))).toContain("was put back to an earlier state")
   }))
 
-test("an older copy of the only store is refused until the scheduler is replaced, which accepts that loss alone", () =>
-  run(function* () {
-    const { cluster, copy, service, store } = yield* withOlderCopy
-    yield* store.stop
-    const { clusterId } = service
-    const refusal = new RegExp(`is an older copy.*To accept the loss.*--recovery.cluster-id ${clusterId}\\.`)
-    for (const seed of [2, 3]) expect(yield* refusalOf({ cluster, disk: copy, seed })).toMatch(refusal)
+const lossIn = (refusal) => /is an older copy.*--recovery.accept-loss (\d+)\./.exec(refusal)[1]
 
-    const [schedulerDisk, recovery] = [new MemoryDisk(), { clusterId, isRecovery: true }]
-    const restored = yield* startOneStore({ ...(yield* schedulerOn(schedulerDisk, recovery)), disk: copy, seed: 4 })
+test("an older copy of the only store is refused until its loss is accepted, which works once", () =>
+  run(function* () {
+    const { cluster, copy, disk, store } = yield* withOlderCopy
+    yield* store.stop
+    const secondCopy = copy.fork()
+    const acceptedLoss = lossIn(yield* refusalOf({ cluster, disk: copy, seed: 2 }))
+    expect(lossIn(yield* refusalOf({ cluster, disk: copy, seed: 3, acceptedLoss: "1" }))).toBe(acceptedLoss)
+
+    const restored = yield* startOneStore({ cluster, disk: copy, seed: 4, acceptedLoss })
     expect(["early", "late"].map((key) => restored.engine.latest.get("default", bytes(key)))).toEqual([
       bytes("v"),
       undefined
     ])
-    const secondCopy = copy.fork()
     expect(yield* restored.write("a")).toBe("Written")
-    yield* restored.forMs(20_000)
     yield* restored.stop
-    // The flag has stayed in the scheduler's command.
-    const again = yield* schedulerOn(schedulerDisk.fork(), recovery)
-    expect(yield* refusalOf({ cluster: again.cluster, disk: secondCopy, seed: 5 })).toMatch(refusal)
+    // The setting has stayed in the store's command. The abandoned directory lacks the write too.
+    for (const other of [secondCopy, disk]) {
+      expect(lossIn(yield* refusalOf({ cluster, disk: other, seed: 5, acceptedLoss }))).not.toBe(acceptedLoss)
+    }
+    expect(yield* (yield* startOneStore({ cluster, disk: copy, seed: 6, acceptedLoss })).write("b")).toBe("Written")
+  }))
+
+test("after an accepted loss, the scheduler keeps its keyspaces, and learns the regions from before a split", () =>
+  run(function* () {
+    const [disk, schedulerDisk] = [new MemoryDisk(), new MemoryDisk()]
+    const { cluster, service } = yield* schedulerOn(schedulerDisk)
+    const first = yield* startOneStore({ cluster, disk })
+    const copy = disk.fork()
+    yield* first.admin("a", { type: "split", splitKeys: [bytes("g"), bytes("m")] })
+    yield* answerOf(service.keyspaces.create("shop", new Map()))
+    yield* first.forMs(1_100)
+    yield* first.stop
+    yield* (yield* startOneStore({ cluster, disk, seed: 2 })).stop
+    expect(yield* service.regions).toHaveLength(3)
+
+    const acceptedLoss = lossIn(yield* refusalOf({ cluster, disk: copy, seed: 3 }))
+    let afterPowerLoss = schedulerDisk
+    const putStore = (meta) =>
+      Effect.tap(cluster.putStore(meta), () => Effect.sync(() => (afterPowerLoss = schedulerDisk.fork())))
+    const expectOneRegion = Effect.fnUntraced(function* ({ service }, options) {
+      const restored = yield* startOneStore({ ...options, disk: copy })
+      yield* restored.forMs(500)
+      expect(yield* service.regions).toMatchObject([{ region: restored.region("a"), reported: true }])
+      expect((yield* service.keyspaces.byName("shop")).name).toBe("shop")
+      yield* restored.stop
+    })
+    yield* expectOneRegion({ service }, { cluster: { ...cluster, putStore }, seed: 4, acceptedLoss })
+    afterPowerLoss.crash()
+    const restarted = yield* schedulerOn(afterPowerLoss)
+    yield* expectOneRegion(restarted, { cluster: restarted.cluster, seed: 5 })
   }))
 
 test("a copy that lacks only the writes just before a graceful stop is refused", () =>
@@ -149,7 +180,7 @@ test("an older copy that no other store can repair is refused with advice on wha
     yield* store.admin("a", { type: "split", splitKeys: [bytes("m")] })
     yield* store.forMs(500)
     yield* store.stop
-    expect(yield* refusalOf({ cluster, disk: copy, seed: 2 })).toMatch(/is an older copy.*--recovery.cluster-id/)
+    expect(yield* refusalOf({ cluster, disk: copy, seed: 2 })).toMatch(/is an older copy.*--recovery.accept-loss/)
     const newest = yield* startOneStore({ cluster, disk, seed: 3 })
     expect(yield* newest.write("a")).toBe("Written")
   }))

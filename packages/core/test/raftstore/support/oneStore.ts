@@ -48,6 +48,7 @@ export interface OneStoreOptions {
   /** Two processes of one store differ in their seed, and may differ in their address. */
   readonly seed?: number
   readonly address?: string
+  readonly acceptedLoss?: string
   /** Called synchronously for each event. */
   readonly onEvent?: (event: StoreEvent, engine: EngineService) => void
   /** Replace parts of the services, so that they fail, wait, or are watched. */
@@ -146,7 +147,8 @@ export const startOneStore = Effect.fnUntraced(function* (
   )
   const scope = yield* Scope.fork(yield* Effect.scope)
   const building = yield* layerStore({
-    store: metapb.Store.create({ address: options.address ?? "store" })
+    store: metapb.Store.create({ address: options.address ?? "store" }),
+    acceptedLoss: options.acceptedLoss
   }).pipe(
     Layer.provideMerge(services),
     Layer.build,
