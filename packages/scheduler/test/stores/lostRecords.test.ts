@@ -39,7 +39,7 @@ const after = Effect.fnUntraced(function* (ms, effect) {
 })
 
 /** Runs a cluster with the keyspaces 1 and 2, and starts its scheduler again. */
-const restarted = Effect.fnUntraced(function* (records, usageBefore = {}) {
+const restarted = Effect.fnUntraced(function* (records, usageBefore = {}, options = {}) {
   const disk = new MemoryDisk()
   const first = yield* startScheduler(disk)
   const { clusterId } = first.service
@@ -62,7 +62,8 @@ const restarted = Effect.fnUntraced(function* (records, usageBefore = {}) {
   yield* first.stop
   yield* TestClock.adjust(10_000)
   const from = { intact: disk, "an older copy": copy, lost: new MemoryDisk() }[records]
-  return helpersOf((yield* startScheduler(from, {}, { clusterId, isRecovery: records === "lost" })).service, 2)
+  const second = yield* startScheduler(from, {}, { clusterId, isRecovery: records === "lost", ...options })
+  return helpersOf(second.service, 2)
 })
 const check = (name, program) => test(name, () => run(Effect.gen(program)))
 
@@ -124,6 +125,26 @@ describe("if the records are intact", () => {
   check("timestamps do not wait for stores that are disconnected", function* () {
     const { nowMs } = yield* restarted("intact")
     expect(yield* after(4_000, nowMs)).toBeLessThan(14_000)
+  })
+
+  check("a cluster of TiKV's stores creates a keyspace before any of them has reported", function* () {
+    const disk = new MemoryDisk()
+    const first = yield* startScheduler(disk)
+    yield* bootstrap(first.service)
+    yield* first.stop
+    const { keyspaces } = (yield* startScheduler(disk)).service
+    expect(idOfKeyspace(yield* after(10_000, keyspaces.create("garage", new Map())))).toBe(1)
+  })
+
+  check("the next leader of a group issues timestamps at once", function* () {
+    const { nowMs } = yield* restarted("intact", {}, { isFailover: true })
+    expect(yield* after(4_000, nowMs)).toBe(10_000)
+  })
+
+  check("a store's estimate of the time does not move the time", function* () {
+    const { nowMs, service } = yield* restarted("intact")
+    yield* service.storeHeartbeat(statsOf(1, { run: { ...runOf(1, { savedTimeMs: hourMs }), steps: 1 } }))
+    expect(yield* nowMs).toBe(10_000)
   })
 
   check("a client's commit in the future does not move the time", function* () {
