@@ -27,6 +27,11 @@ export interface ClusterStartOptions {
   /** The automatic restore, if the cluster may still need one. */
   readonly restore?: ((endpoint: BackupEndpoint) => Effect.Effect<void, BackupError | KvError>) | undefined
   readonly startWriter: Effect.Effect<KeptBackup, never, Scope.Scope>
+  /**
+   * True if the cluster has never had a backup. The conversion of an embedded database may then have just waited for
+   * the archive, and the start must not wait again.
+   */
+  readonly isFirstStart?: boolean
   /** See `checkStart`. */
   readonly reports: ReadonlyArray<BackupReport>
   /** True if the cluster has never served, or was refused. An outage of the archive must not end a refusal. */
@@ -83,6 +88,7 @@ const attempt = Effect.fnUntraced(function* (options: ClusterStartOptions, write
   if (start === "unconfirmed" && !hasNothing) yield* recordServing(endpoint, archive)
 
   const kept = yield* Scope.provide(options.startWriter, writerScope)
+  if (options.isFirstStart === true && start === "unconfirmed" && !hasNothing) return kept
   const isFirst = yield* hasNothing ? Effect.asSome(kept.awaitFirstObject) : inRestOfWait(kept.awaitFirstObject)
   if (Option.contains(isFirst, true) || (start === "unconfirmed" && !hasNothing)) return kept
   // The writer has failed. Either another database has created the object, or the archive does not take uploads.

@@ -166,6 +166,7 @@ const leadBackup = Effect.fnUntraced(function* (
     attempt: (isHeld, onRestoring) =>
       backups.startCluster({
         archive,
+        isFirstStart: last === undefined,
         connect,
         restore: mayRestore ? restore(onRestoring) : undefined,
         startWriter,
