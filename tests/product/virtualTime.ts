@@ -37,7 +37,7 @@ const watchThreads = (): (() => string | undefined) => {
   }
 }
 
-const canSeeThreads = (): boolean =>
+export const canSeeThreads = (): boolean =>
   process.platform === "linux" && /ctxt_switches:\s[1-9]/.test(statusOf(String(process.pid)))
 
 class Timer {
