@@ -2,7 +2,7 @@
 import { makePdClient, type PdClient } from "@reefkv/client"
 import { CallerId, clusterRefusalIn, pdpb, RESTORE_CALLER_ID, services } from "@reefkv/wire"
 import { Effect } from "effect"
-import { passingGate } from "../replay/passingGate.ts"
+import { passingGate } from "./passingGate.ts"
 import { answerDeadline, answerMs } from "./schedulerCalls.ts"
 
 const refusedMs = 500

@@ -1,4 +1,4 @@
-/** While a new cluster is restored, its scheduler serves only the client of the restore (`ClientGate` of the server). */
+/** While a starting cluster keeps clients out, it serves only its backup and restores (`ClientGate` of the server). */
 import { CallerId, RESTORE_CALLER_ID } from "@reefkv/wire"
 import { Effect } from "effect"
 
