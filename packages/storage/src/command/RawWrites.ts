@@ -31,9 +31,19 @@ interface Entry {
 interface List {
   sinceIndex: number
   entries: Array<Entry>
+  /** The engine batch with the newest write, and the index of the region's first raw write in that batch. */
+  batch: number
+  batchIndex: number
 }
 
+const emptyList = (): List => ({ sinceIndex: 0, entries: [], batch: -1, batchIndex: 0 })
 const bytesOf = ({ key }: Entry): number => entryOverheadBytes + key.length
+
+const keysAfter = (entries: ReadonlyArray<Entry>, index: number, { end, start }: KeyRange): Array<Uint8Array> => {
+  const written = entries.slice(entries.findLastIndex((entry) => entry.index <= index) + 1)
+  const keys = Array.from(new Set(written.map(({ key }) => key)), (key) => Buffer.from(key, "latin1"))
+  return keys.filter((key) => keyInRange(key, start, end))
+}
 
 export interface RawWritesParts {
   readonly apiVersion: ApiVersion
@@ -55,6 +65,7 @@ export class RawWrites implements RegionObserver, WriteObserver {
   private bytes = 0
   /** The bytes of all entries so far, including those that were dropped. */
   private addedBytes = 0
+  private writtenBatches = 0
 
   constructor(parts: RawWritesParts) {
     this.parts = parts
@@ -71,13 +82,10 @@ export class RawWrites implements RegionObserver, WriteObserver {
   }
 
   /** Returns the sorted keys of the range that were written after `index`, or undefined if they are not known. */
-  keysSince(status: RegionStatus, index: number, { end, start }: KeyRange): ReadonlyArray<Uint8Array> | undefined {
+  keysSince(status: RegionStatus, index: number, range: KeyRange): ReadonlyArray<Uint8Array> | undefined {
     const { entries = [], sinceIndex = 0 } = this.lists.get(status.region.id) ?? {}
     if (index < Math.max(sinceIndex, status.loadedIndex) || index > status.appliedIndex) return undefined
-    const written = entries.slice(entries.findLastIndex((entry) => entry.index <= index) + 1)
-    return Array.from(new Set(written.map(({ key }) => key)), (key) => Buffer.from(key, "latin1"))
-      .filter((key) => keyInRange(key, start, end))
-      .sort(compareBytes)
+    return keysAfter(entries, index, range).sort(compareBytes)
   }
 
   readonly onApply: WriteObserver["onApply"] = (regionId, writes, _batch, index = Number.POSITIVE_INFINITY) => {
@@ -85,7 +93,7 @@ export class RawWrites implements RegionObserver, WriteObserver {
     let list: List | undefined
     for (const write of writes) {
       if (!this.isRaw(write)) continue
-      list ??= this.listOf(regionId)
+      list ??= this.listOf(regionId, index)
       const isListing = isWanted || this.addedBytes < unaskedBytesMax
       if (!isListing || !this.add(regionId, list, write, index)) this.forgetUntil(list, index)
     }
@@ -94,7 +102,9 @@ export class RawWrites implements RegionObserver, WriteObserver {
     this.parts.onWrite(regionId)
   }
 
-  readonly onWritten = (): void => {}
+  readonly onWritten = (): void => {
+    this.writtenBatches++
+  }
 
   readonly onChange = ({ regionId, type }: RegionChange): void => {
     const list = type === "removed" ? this.lists.get(regionId) : undefined
@@ -111,8 +121,14 @@ export class RawWrites implements RegionObserver, WriteObserver {
     return write.cf === "default" && (write.type === "deleteRange" || write.key[0] === rawModeOfV2)
   }
 
-  private listOf(regionId: RegionId): List {
-    return this.lists.getOrInsertComputed(regionId, () => ({ sinceIndex: 0, entries: [] }))
+  /** Returns the list for a write at `index`. */
+  private listOf(regionId: RegionId, index: number): List {
+    const list = this.lists.getOrInsertComputed(regionId, emptyList)
+    if (list.batch !== this.writtenBatches) {
+      list.batch = this.writtenBatches
+      list.batchIndex = index
+    }
+    return list
   }
 
   /** Lists the keys of the write. Returns false if it cannot: lists have only keys of the usual column family. */
@@ -127,8 +143,11 @@ export class RawWrites implements RegionObserver, WriteObserver {
       return true
     }
     if (write.type !== "deleteRange") return addKey(write.key)
-    // The engine still has the deleted keys. It lacks those that the same batch has put, but they are listed already.
+    // The engine still has the deleted keys, but lacks those that the same batch has put. List them again, because a
+    // mark from a replica with other batches can lie between the put and the deletion.
+    if (list.sinceIndex >= list.batchIndex) return false
     const before = list.entries.length
+    for (const key of keysAfter(list.entries, list.batchIndex - 1, write)) addKey(key)
     const range = { start: write.start, end: write.end, limit: deletedKeysMax }
     const isRead = tryRead(regionId, () => engine.latest.scan(write.cf, range, addKey))
     return isRead && list.entries.length - before < deletedKeysMax
