@@ -75,6 +75,18 @@ const invalid: ReadonlyArray<Fault> = [
   ["is not a key", withBackup, ({ at, file }) => ({ "backup.to": at("archive"), "backup.key-file": file("key", "x") })]
 ]
 
+const withCredentialsOf =
+  (command: string) =>
+  ({ file, listen }: Machine) => {
+    for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]
+    Object.assign(process.env, {
+      AWS_CONFIG_FILE: file("config", `[default]\ncredential_process = ${command}`),
+      AWS_SHARED_CREDENTIALS_FILE: file("credentials"),
+      AWS_EC2_METADATA_DISABLED: "true"
+    })
+    return { "backup.to": "s3://bucket", "backup.s3-endpoint": `http://${listen()}` }
+  }
+
 const passing: ReadonlyArray<Fault> = [
   ["a.toml: cannot be read", all, ({ at }) => ({ config: at("unmounted/a.toml") })],
   ["there is no file", all, ({ at }) => ({ engine: at("unmounted/engine.js") })],
@@ -111,18 +123,11 @@ const passing: ReadonlyArray<Fault> = [
   ],
   ["key file cannot be read", withBackup, ({ at }) => ({ "backup.to": at("archive"), "backup.key-file": at("key") })],
   ["is empty", withBackup, ({ at, file }) => ({ "backup.to": at("archive"), "backup.key-file": file("key") })],
+  ["credential_process, has failed", withBackup, withCredentialsOf("false")],
   [
-    "credential_process, has failed",
+    "the result needs the strings",
     withBackup,
-    ({ file, listen }) => {
-      for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) delete process.env[name]
-      Object.assign(process.env, {
-        AWS_CONFIG_FILE: file("config", "[default]\ncredential_process = false"),
-        AWS_SHARED_CREDENTIALS_FILE: file("credentials"),
-        AWS_EC2_METADATA_DISABLED: "true"
-      })
-      return { "backup.to": "s3://bucket", "backup.s3-endpoint": `http://${listen()}` }
-    }
+    withCredentialsOf(`echo '{"Version":1,"AccessKeyId":"","SecretAccessKey":""}'`)
   ]
 ]
 

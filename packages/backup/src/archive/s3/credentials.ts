@@ -92,6 +92,12 @@ export const credentialSourceOf = Effect.fnUntraced(function* (
     const both = isGiven ? "s3.accessKeyId and s3.secretAccessKey" : "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
     return yield* new ArchiveError({ reason: "denied", message: `${name} needs both ${both}` })
   }
-  const load = Effect.flatMap(loadFromChain(region, environment), (given) => checked("the profile or role", given))
+  // An unusable result is no invalid setting. For example, a script may print empty keys until its vault has started.
+  const load = Effect.flatMap(loadFromChain(region, environment), (given) =>
+    Effect.mapError(
+      checked("the profile or role", given),
+      ({ message }) => new ArchiveError({ reason: "denied", message })
+    )
+  )
   return { load, mayBeAbsent: !hasRoleVariables(environment) }
 })
