@@ -23,6 +23,7 @@ spec:
   ports:
     - { name: http, port: 80, targetPort: http }
 ---
+# A rolling update obeys this budget only through policy.yaml, which repeats its name and label.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -31,30 +32,6 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: { app: guestbook }
----
-# Without this policy, a rolling update ignores that budget.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: { name: guestbook }
-spec:
-  paramKind: { apiVersion: policy/v1, kind: PodDisruptionBudget }
-  matchConstraints:
-    resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods] }]
-    objectSelector: { matchLabels: { app: guestbook } }
-  validations:
-    - message: too few other pods are ready
-      expression: >-
-        !request.userInfo.username.endsWith(':statefulset-controller') || params.status.currentHealthy == 0 ||
-        params.status.currentHealthy - params.status.desiredHealthy >=
-        oldObject.status.?conditions.orValue([]).filter(c, c.type == 'Ready' && c.status == 'True').size()
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: { name: guestbook }
-spec:
-  policyName: guestbook
-  paramRef: { name: guestbook, parameterNotFoundAction: Allow }
-  validationActions: [Deny]
 ---
 apiVersion: apps/v1
 kind: StatefulSet

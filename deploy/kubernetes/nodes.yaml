@@ -1,4 +1,4 @@
-# Three nodes: `kubectl apply --server-side --filename deploy/kubernetes/nodes.yaml`. First read docs/guide/kubernetes.md.
+# Three nodes. Apply policy.yaml first, as docs/guide/kubernetes.md shows.
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,6 +14,7 @@ spec:
     - { name: store, port: 20160 }
     - { name: status, port: 20180 }
 ---
+# A rolling update obeys this budget only through policy.yaml, which repeats its name and label.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -22,30 +23,6 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: { app: reefkv }
----
-# Without this policy, a rolling update ignores that budget.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata: { name: reefkv }
-spec:
-  paramKind: { apiVersion: policy/v1, kind: PodDisruptionBudget }
-  matchConstraints:
-    resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods] }]
-    objectSelector: { matchLabels: { app: reefkv } }
-  validations:
-    - message: too few other pods are ready
-      expression: >-
-        !request.userInfo.username.endsWith(':statefulset-controller') || params.status.currentHealthy == 0 ||
-        params.status.currentHealthy - params.status.desiredHealthy >=
-        oldObject.status.?conditions.orValue([]).filter(c, c.type == 'Ready' && c.status == 'True').size()
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata: { name: reefkv }
-spec:
-  policyName: reefkv
-  paramRef: { name: reefkv, parameterNotFoundAction: Allow }
-  validationActions: [Deny]
 ---
 apiVersion: apps/v1
 kind: StatefulSet

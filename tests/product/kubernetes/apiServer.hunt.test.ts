@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test"
 import { awaitCondition } from "@reefkv/node/testing"
 import { startControlPlane } from "./ControlPlane.ts"
-import { guideCommand, manifestNames, readManifest } from "./manifests.ts"
+import { guideCommand, manifestNames, policyText, readManifest } from "./manifests.ts"
 
 const timeoutMs = 600_000
 const canInstall = process.platform === "linux" && Bun.which("micromamba") !== null
@@ -13,6 +13,7 @@ describe.if(canInstall)("a real API server", () => {
   let kubectl: Awaited<ReturnType<typeof startControlPlane>>
   beforeAll(async () => {
     kubectl = await startControlPlane(cleanup)
+    await kubectl(["apply", "--server-side", "--warnings-as-errors", "--filename=-"], policyText)
   }, timeoutMs)
   afterAll(() => cleanup.disposeAsync(), timeoutMs)
 
@@ -58,8 +59,8 @@ describe.if(canInstall)("a real API server", () => {
           `get ${pod(ordinal)} --ignore-not-found --output=jsonpath={.spec.containers[0].image}`
         const deployTag = (tag: string) => run(deploy, text.replace(/image: \w+$/m, `$&:${tag}`))
         /** Reports in the place of the kubelet. */
-        const report = (ordinal: number, ready: "True" | "False") => {
-          const status = { phase: "Running", conditions: [{ type: "Ready", status: ready }] }
+        const report = (ordinal: number, ready: "True" | "False", phase = "Running") => {
+          const status = { phase, conditions: [{ type: "Ready", status: ready }] }
           return run(`patch ${pod(ordinal)} --subresource=status --patch=${JSON.stringify({ status })}`)
         }
         const becomeReady = async (tag: string, ordinals: ReadonlyArray<number>) => {
@@ -105,7 +106,18 @@ describe.if(canInstall)("a real API server", () => {
         await deployTag("c")
         await becomeReady("c", [2, 1, 0])
 
+        // The controller must delete a pod that has ended, for example after a reboot, before it can create it again.
+        for (const ordinal of [0, 1]) await report(ordinal, "False")
+        await awaitHealthy(1)
+        for (const ordinal of [0, 1]) await report(ordinal, "False", ordinal === 0 ? "Failed" : "Succeeded")
+        for (const ordinal of [0, 1]) await awaitText(`get ${pod(ordinal)} --ignore-not-found`, "Pending")
+        await becomeReady("c", [1, 0])
+
+        // Pods that have found no machine can be scaled away. The budget does not follow a scale until a pod changes.
         await awaitHealthy(3)
+        await run(`scale statefulset ${setName} --replicas=5`)
+        await awaitText("get pods", `${setName}-4`)
+        await awaitText("get poddisruptionbudgets --output=jsonpath={.items[0].status.desiredHealthy}", "4")
         await run(`scale statefulset ${setName} --replicas=0`)
         await awaitCondition("all pods are gone", async () => (await run("get pods")) === "" || undefined)
         await run(`scale statefulset ${setName} --replicas=3`)

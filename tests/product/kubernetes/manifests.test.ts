@@ -5,9 +5,11 @@ import { ValidatingAdmissionPolicyBinding } from "kubernetes-models/admissionreg
 import { StatefulSet } from "kubernetes-models/apps/v1/StatefulSet"
 import { PodDisruptionBudget } from "kubernetes-models/policy/v1/PodDisruptionBudget"
 import { Service } from "kubernetes-models/v1/Service"
-import { manifestNames, readManifest } from "./manifests.ts"
+import { manifestNames, policyText, readManifest } from "./manifests.ts"
 
 const models = [StatefulSet, PodDisruptionBudget, Service, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding]
+
+const policyObjects = Bun.YAML.parse(policyText)
 
 const problemOf = (object: { readonly kind: string }): string | undefined => {
   const Model = models.find(({ kind }) => kind === object.kind)
@@ -57,17 +59,24 @@ describe.each([...manifestNames])("%s.yaml", (name) => {
     })
   })
 
-  test("binds its pods to that budget in a rolling update, before the StatefulSet changes", () => {
-    const before = objects.slice(0, objects.indexOf(set))
-    const [budget, policy, binding] = before.slice(-3)
-    expect(policy.spec).toMatchObject({
-      paramKind: { kind: budget.kind },
-      matchConstraints: { objectSelector: budget.spec.selector }
-    })
-    expect(binding.spec).toMatchObject({
+  test("is bound to that budget by the policy, and has no cluster-wide object itself", () => {
+    const budget = objects.find(({ kind }) => kind === "PodDisruptionBudget")
+    const [policy, ...bindings] = policyObjects
+    expect(policy.spec.paramKind.kind).toBe(budget.kind)
+    expect(policy.spec.matchConstraints.objectSelector.matchExpressions).toEqual([
+      { key: "app", operator: "In", values: expect.arrayContaining([budget.spec.selector.matchLabels.app]) }
+    ])
+    expect(bindings.map(({ spec }) => spec)).toContainEqual({
       policyName: policy.metadata.name,
-      paramRef: { name: budget.metadata.name },
+      matchResources: { objectSelector: budget.spec.selector },
+      paramRef: { name: budget.metadata.name, parameterNotFoundAction: "Allow" },
       validationActions: ["Deny"]
     })
+    // Deleting the manifest in one namespace would delete such an object for all.
+    expect(new Set(objects.map(({ kind }) => kind))).toEqual(new Set(["Service", "PodDisruptionBudget", "StatefulSet"]))
   })
+})
+
+test("the policy has only valid fields that Kubernetes knows", () => {
+  expect(policyObjects.flatMap((object) => problemOf(object) ?? unknownFields(object))).toEqual([])
 })

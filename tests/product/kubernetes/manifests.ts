@@ -9,6 +9,8 @@ export const root = join(import.meta.dir, "../../..")
 export const manifestNames = ["nodes", "application"] as const
 export type ManifestName = (typeof manifestNames)[number]
 
+export const policyText = readFileSync(join(root, "deploy/kubernetes/policy.yaml"), "utf8")
+
 export const readManifest = (name: ManifestName) => {
   const text = readFileSync(join(root, `deploy/kubernetes/${name}.yaml`), "utf8")
   const objects = Bun.YAML.parse(text) as Array<{ readonly kind: string }>
