@@ -14,11 +14,12 @@ import {
   runWriter,
   within
 } from "@reefkv/backup"
-import { KvError } from "@reefkv/client"
+import { KvError, makeClients } from "@reefkv/client"
 import { makeEmbeddedClient } from "@reefkv/embedded"
 import { unreadableRange } from "@reefkv/engine"
 import { EMPTY, physicalMsOf } from "@reefkv/wire"
 import { Clock, Effect, Exit, Latch, Scope, Stream } from "effect"
+import { formOf } from "../../packages/embedded/src/inProcess/StorePart.ts"
 import { virtualStore } from "./virtualStore.ts"
 
 export const dayMs = 86_400_000
@@ -63,6 +64,16 @@ export const openStore = (options: Parameters<typeof makeEmbeddedClient>[0] = {}
   )
 export type Store = Effect.Success<ReturnType<typeof openStore>>
 type Archive = ReturnType<typeof makeMemoryArchive>
+
+/** A raw client that has the codec of transactional keys splits their regions. */
+export const splitAt = Effect.fnUntraced(function* ({ embedded }, key) {
+  const [part] = embedded.parts
+  const form = formOf(part)
+  const makeStores = () => Effect.succeed(part.stores)
+  const { raw } = yield* makeClients({ ...form, rawCodec: form.txnCodec, pd: part.pd, makeStores, options: {} })
+  expect(yield* raw.splitRegions([key])).not.toBeEmpty()
+  yield* Effect.sleep(1_000)
+})
 
 export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 * dayMs) =>
   Effect.suspend(() => {

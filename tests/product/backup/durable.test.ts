@@ -11,8 +11,6 @@ import {
   within
 } from "@reefkv/backup"
 import { Clock, Effect, Fiber, Stream } from "effect"
-import { makeClients } from "../../../packages/client/src/index.ts"
-import { formOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import {
   dayMs,
   gated,
@@ -21,6 +19,7 @@ import {
   namesIn,
   openStore,
   problemOf,
+  splitAt,
   startWriter,
   until,
   viewOf
@@ -55,16 +54,6 @@ const watching = Effect.fnUntraced(function* ({ txn }) {
   const keys: Array<string> = []
   const fiber = yield* soon(Stream.runForEach(txn.watch(), ({ key }) => Effect.sync(() => keys.push(textOf(key)))))
   return { keys, fiber }
-})
-
-/** A raw client that has the codec of transactional keys splits their regions. */
-const splitAt = Effect.fnUntraced(function* ({ embedded }, key) {
-  const [part] = embedded.parts
-  const form = formOf(part)
-  const makeStores = () => Effect.succeed(part.stores)
-  const { raw } = yield* makeClients({ ...form, rawCodec: form.txnCodec, pd: part.pd, makeStores, options: {} })
-  expect(yield* raw.splitRegions([key])).not.toBeEmpty()
-  yield* Effect.sleep(1_000)
 })
 
 const afterReads = (length) => (db) =>

@@ -2,10 +2,11 @@
 import { describe, expect, test } from "bun:test"
 import { cpSync, rmSync } from "node:fs"
 import { forgetHandovers, makeMemoryArchive, readBase, restoreAt, restoreBase, writeBase } from "@reefkv/backup"
+import { kvrpcpb, services } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { useVirtualTime } from "../virtualTime.ts"
-import { gated, inWorld, namesIn, openStore, startWriter, until } from "../writerWorld.ts"
+import { gated, inWorld, namesIn, openStore, splitAt, startWriter, until } from "../writerWorld.ts"
 import { makePrograms } from "./programs.ts"
 import { restoredKeys, startLinked } from "./standbyWorld.ts"
 
@@ -143,6 +144,35 @@ test.each([
     expect(archive.objects.has("manifest.json")).toBe(!isPutBack)
   })()
 })
+
+test.each([
+  ["passes its check after a range deletion", true],
+  ["fails its check if only the second region has lost its history", false]
+])("a file whose region has split since the plan %s", (_, isKept) =>
+  inWorld(function* ({ archive }) {
+    const store = yield* openStore()
+    const regions = Effect.succeed(yield* store.endpoint.regions)
+    yield* store.write({ a: "1", z: "1" })
+    yield* splitAt(store, "m")
+    const deleteLastRow = Effect.gen(function* () {
+      const { pd, stores } = store.embedded.parts[0]
+      const [startKey, endKey] = ["z", "zz"].map((key) => Buffer.from(`x\0\0\0${key}`))
+      const { leader: peer, region } = yield* pd.region(startKey, Number.POSITIVE_INFINITY)
+      const context = { regionId: region.id, regionEpoch: region.regionEpoch, peer, apiVersion: kvrpcpb.APIVersion.V2 }
+      const request = kvrpcpb.DeleteRangeRequest.create({ context: kvrpcpb.Context.create(context), startKey, endKey })
+      yield* stores.connected(peer.storeId).call(services.Tikv.methods.KvDeleteRange, request, 1_000)
+      expect(yield* store.all).toEqual({ a: "1" })
+    })
+    const [own] = store.endpoint.data.kinds
+    const block = (range, ts, since) => own.block(range, ts, isKept || range.start.length === 0 ? since : undefined)
+    const endpoint = { ...store.endpoint, regions, data: { ...store.endpoint.data, kinds: [{ ...own, block }] } }
+    const create = (name, ...rest) =>
+      Effect.tap(archive.create(name, ...rest), name.endsWith(".done") ? deleteLastRow : Effect.void)
+    const backup = writeBase(endpoint, { ...archive, create }, { timestamp: yield* endpoint.data.timestamp, jobs: 1 })
+    if (isKept) expect(yield* backup).toMatchObject({ files: 1, items: 2 })
+    else expect((yield* Effect.flip(backup)).message).toContain("would mix two histories")
+  })()
+)
 
 test.each([false, true])("a standby whose store was put back gets its rows again (durable: %p)", async (isDurable) => {
   await using files = makePrograms()

@@ -14,6 +14,12 @@ import type { Mark } from "./Manifest.ts"
 /** Signals that a range was deleted while its changes were being read, so that the changes are incomplete. */
 export class RangeDeleted extends Data.TaggedError("RangeDeleted") {}
 
+/** A part of a range that was read from one region, with one epoch and one leader. */
+export interface Piece {
+  readonly start: Uint8Array
+  readonly mark: Mark | undefined
+}
+
 export interface RangeReading {
   readonly chunks: Chunks<KvError | RangeDeleted>
   /**
@@ -28,6 +34,8 @@ export interface RangeReading {
    * last chunk.
    */
   readonly mark: () => Mark | undefined
+  /** The pieces that the chunks so far were read from. Absent if the range is read with scans. */
+  readonly pieces?: ReadonlyArray<Piece>
 }
 
 export interface Earlier {
@@ -51,8 +59,8 @@ const markOf = ({ mark }: Block): Mark | undefined =>
 const onWire = (mark: Mark): backuppb.RegionMark =>
   backuppb.RegionMark.create({ ...mark, regionId: mark.region, regionEpoch: metapb.RegionEpoch.create(mark) })
 
-/** False if the database may lack writes that the range had at `mark`, as after a copy of its files was put back. */
-export const continuesMark = ({ block }: KindData<DataKind>, { start }: KeyRange, timestamp: bigint, mark?: Mark) => {
+/** False if the database may lack writes that the piece had at its mark, as after a copy of its files was put back. */
+export const continuesMark = ({ block }: KindData<DataKind>, { mark, start }: Piece, timestamp: bigint) => {
   if (block === undefined || mark?.seen === undefined) return Effect.succeed(false)
   const firstKey = block({ start, end: nextKey(start) }, timestamp, { mark: onWire(mark), timestamp })
   return Effect.map(firstKey, (read) => read.continuesMark)
@@ -60,7 +68,7 @@ export const continuesMark = ({ block }: KindData<DataKind>, { start }: KeyRange
 
 /**
  * Combines the marks of two consecutive blocks. If both are from the same region, epoch and leader, the first index is
- * kept, because the first block may lack later writes. Otherwise the range has no mark.
+ * kept, because the first block may lack later writes. Otherwise the next block begins another piece.
  */
 const combined = (first: Mark | undefined, next: Mark | undefined): Mark | undefined =>
   first !== undefined &&
@@ -89,20 +97,26 @@ export const readRange = Effect.fnUntraced(function* (
     return first.failure.reason === "refused" && first.failure.code !== "damaged" ? inPages() : yield* first.failure
   }
   const { hasChangesOnly, hasLostMark } = first.success
-  let mark = markOf(first.success)
+  const pieces: Array<Piece> = [{ start: range.start, mark: markOf(first.success) }]
+  let { start } = range
   let next: Effect.Effect<Block, KvError> | undefined = Effect.succeed(first.success)
   return {
     chunks: Effect.gen(function* () {
       if (next === undefined) return undefined
       const block: Block = yield* next
       const { rest } = block
-      mark = combined(mark, markOf(block))
+      const last = pieces.at(-1)!
+      const mark = combined(last.mark, markOf(block))
+      if (mark === undefined) pieces.push({ start, mark: markOf(block) })
+      else pieces[pieces.length - 1] = { start: last.start, mark }
+      start = rest?.start ?? range.end
       if (block.hasChangesOnly !== hasChangesOnly) return yield* new RangeDeleted()
       next = rest === undefined ? undefined : readBlock(rest, timestamp, since)
       return { bytes: block.items, count: block.count }
     }),
     hasChangesOnly,
     hasLostMark,
-    mark: () => mark
+    mark: () => (pieces.length === 1 ? pieces[0]?.mark : undefined),
+    pieces
   }
 })
