@@ -92,3 +92,42 @@ test.each([
   const requests = ["prewrite", "rawBatchPut", "record", ...(phases === 2 ? ["commit"] : [])]
   expect(await world.run(Effect.scoped(story))).toEqual(new Set(requests))
 })
+
+test("a paused restore writes nothing after the restore of another backup has taken its place", async () => {
+  using files = scratch()
+  await using world = await virtualStore()
+  const backupOf = Effect.fnUntraced(function* (key: string) {
+    const options = { folder: join(files.root, key), jobs: 1, progressOf: () => ({ show() {}, end() {} }) }
+    const source = yield* openStore()
+    yield* source.write({ [key]: "1" })
+    yield* backUp(Effect.succeed(source.endpoint), { ...options, keepHours: 0 })
+    return options
+  })
+  const story = Effect.gen(function* () {
+    const [first, second] = [yield* backupOf("a"), yield* backupOf("b")]
+    const target = yield* openStore()
+    const { endpoint, isPaused, wake, writes } = yield* pausing(target, 1, 1)
+    const fiber = yield* Effect.forkScoped(Effect.scoped(restore(Effect.succeed(endpoint), first)))
+    yield* isPaused.await
+    expect(writes.at(-1)).toBe("prewrite")
+    yield* Effect.scoped(restore(Effect.succeed(target.endpoint), second))
+    yield* wake
+    expect((yield* Effect.flip(Fiber.join(fiber))).message).toContain("has taken over")
+    return yield* target.all
+  })
+  expect(await world.run(Effect.scoped(story))).toEqual({ b: "1" })
+})
+
+test("a write whose check of the fence outlasts the commit limit checks again, and commits", async () => {
+  await using world = await virtualStore()
+  const story = Effect.gen(function* () {
+    const target = yield* openStore()
+    const item = { key: Buffer.from("a"), value: Buffer.from("1"), expiresAt: 0 }
+    let checks = 0
+    // The read keeps the store from choosing a commit timestamp from before the wait.
+    const check = Effect.suspend(() => Effect.delay(++checks === 1 ? target.all : Effect.void, 3_000))
+    yield* target.endpoint.data.kinds[0].writeIf([item], check)
+    return { checks, rows: yield* target.all }
+  })
+  expect(await world.run(Effect.scoped(story))).toEqual({ checks: 2, rows: { a: "1" } })
+})

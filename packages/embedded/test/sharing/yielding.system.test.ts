@@ -81,6 +81,30 @@ describe.concurrent("yielding", () => {
     expect(seen).toEqual(Array.from({ length: done.count }, (_, i) => i + 1))
   })
 
+  test("an owner whose write has no answer yet keeps the directory, and yields when it is asked again", async () => {
+    const directory = join(root, "busy")
+    await using owner = await open(directory)
+    await using guest = await openWithBackupElsewhere(directory)
+    const { gate } = owner.embedded
+    const endGuard = gate.guard()
+    const policy = gate.control({ admit: () => undefined, mayAcknowledge: () => false })
+    const withHeldReply = async () => {
+      const before = gate.completed
+      const put = owner.put("key", "value")
+      await until(() => gate.completed > before)
+      await ask(guest)
+      await until(() => !isOwner(owner))
+      await until(() => isOwner(owner) || isOwner(guest))
+      expect(isOwner(guest)).toBe(false)
+      gate.settle(true)
+      await put
+    }
+    await Effect.runPromise(Effect.scoped(Effect.andThen(policy, Effect.promise(withHeldReply))))
+    endGuard()
+    await takeOver(guest)
+    expect(await guest.getString("key")).toBe("value")
+  })
+
   test("the directory goes straight to a process with the option, and stays there", async () => {
     const directory = join(root, "rest")
     await using owner = await open(directory)
