@@ -83,6 +83,25 @@ test(
 )
 
 test(
+  "a database that was displaced while it was stopped serves after the objects that show it have expired",
+  inWorld(function* ({ archive, skip, store }) {
+    yield* send(store, archive, 1)
+    const displacedAt = yield* lastNumber(archive)
+    const stranger = yield* openStore()
+    yield* restoreAt(viewOf(archive), stranger.endpoint, {})
+    const writer = yield* startWriter(stranger, archive, 3_600_000)
+    for (const day of [1, 2, 3]) {
+      yield* stranger.write({ day: String(day) })
+      yield* writer.flush
+      yield* skip(dayMs + 3_600_000)
+    }
+    expect(archive.objects.has(logName(displacedAt + 1))).toBe(false)
+    expect(yield* startOf(yield* copyOf(store), archive)).toBe("unconfirmed")
+  }),
+  timeoutMs
+)
+
+test(
   "a database starts after a kill before or after any request of its writer that changes something",
   inWorld(function* () {
     for (let killAt = 0, isKilled = true; isKilled; killAt++) {

@@ -1,6 +1,6 @@
 /** An archive whose writer has not completed its first base. */
 import { expect, test } from "bun:test"
-import { restoreIfEmpty, verifyArchive } from "@reefkv/backup"
+import { checkStart, declareDead, restoreIfEmpty, verifyArchive } from "@reefkv/backup"
 import { Effect, Fiber } from "effect"
 import {
   closeArchive,
@@ -35,6 +35,23 @@ test(
     yield* restoreIfEmpty(next.endpoint, world.archive)
     expect(yield* next.all).toEqual({ a: "1" })
   })
+)
+
+test.each(["a plain backup", "restoreIfEmpty"])(
+  "a new database with %s starts at once after the command from its refusal",
+  (kind) =>
+    inWorld(function* (world) {
+      const { archive } = world
+      yield* (yield* stuckAt(world, "manifest.json")).close
+      const next = yield* openStore()
+      const start = kind === "restoreIfEmpty" ? restoreIfEmpty : checkStart
+      const { message } = yield* Effect.flip(start(next.endpoint, archive))
+      yield* declareDead(archive, /declare-dead \S+ --database ([\d-]+)`/.exec(message)[1])
+      yield* start(next.endpoint, archive)
+      yield* next.write({ b: "1" })
+      yield* (yield* startWriter(next, archive)).flush
+      expect(yield* keysAt(archive)).toEqual({ b: "1" })
+    })()
 )
 
 test.each(["plan.json", ".txn", "manifest.json"])("a new database takes an archive abandoned before %s", (file) =>

@@ -14,10 +14,10 @@ import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { BackupError } from "../common/BackupError.ts"
 import { dateOf } from "../log/calendar.ts"
-import { findAbandonedAtMs } from "../log/firstBase.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { readTimeline, type Timeline, timeText } from "../log/Timeline.ts"
 import { hasCloseRecord } from "./closeRecord.ts"
+import { findAbandonedAtMs } from "./firstBase.ts"
 
 export type ArchiveState =
   /** The archive has no log, or its writer has abandoned it before the first base. */
@@ -69,13 +69,15 @@ export const isRefused = (archive: Archive, timeline: Timeline, newcomer: Newcom
 /** Names a database and its last log object, so that the name is void once that database has written or started again. */
 export const databaseIdOf = ({ cluster, number }: LogHead): string => `${cluster}-${number}`
 
-const shellWord = (text: string): string => (/^[\w./:@+=,-]+$/.test(text) ? text : `"${text}"`)
+export const shellWord = (text: string): string => (/^[\w./:@+=,-]+$/.test(text) ? text : `"${text}"`)
 
-export const inUseText = ({ name }: Archive, last: LogHead): string => {
+export const declareDeadAdvice = ({ name }: Archive, last: LogHead): string =>
+  `If that database is lost for good, run \`reefkv ctl backup declare-dead ${shellWord(name)} --database ${databaseIdOf(last)}\``
+
+export const inUseText = (archive: Archive, last: LogHead): string => {
   const writer =
     last.holder === undefined ? "the database that writes to" : "a database with restoreIfEmpty or durable holds"
-  const command = `reefkv ctl backup declare-dead ${shellWord(name)} --database ${databaseIdOf(last)}`
-  return `${ARCHIVE_IN_USE}${writer} ${name}${last.holder === undefined ? "" : ", and"} has not closed, so it may be running. Its last upload was at ${timeText(dateOf(last, last.to))}. Close that database, or name another archive for this one. If that database is lost for good, run \`${command}\``
+  return `${ARCHIVE_IN_USE}${writer} ${archive.name}${last.holder === undefined ? "" : ", and"} has not closed, so it may be running. Its last upload was at ${timeText(dateOf(last, last.to))}. Close that database, or name another archive for this one. ${declareDeadAdvice(archive, last)}`
 }
 
 /** How often the log is read again before a refusal. The log of a busy writer has grown each time. */

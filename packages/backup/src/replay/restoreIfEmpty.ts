@@ -7,8 +7,9 @@ import { tellingSilence } from "../archive/silence.ts"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { beforePlanMs, findAbandonedAtMs } from "../log/firstBase.ts"
 import { timeText } from "../log/Timeline.ts"
+import { beforePlanMs, findAbandonedAtMs } from "../ownership/firstBase.ts"
+import { declareDeadAdvice } from "../ownership/states.ts"
 import { hasMarks } from "../writer/marks.ts"
 import { findLog, isManualBackup, newSource, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
@@ -29,7 +30,7 @@ const restartsMax = 5
 
 /**
  * Finds the archive's log. Returns undefined only if the archive has answered that it is empty, or if it was abandoned
- * before its first base (log/firstBase.ts). In any doubtful case this fails, rather than letting the database start
+ * before its first base (ownership/firstBase.ts). In any doubtful case this fails, rather than letting the database start
  * empty.
  */
 export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive, { onProgress }: IfEmptyOptions) {
@@ -50,7 +51,7 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive,
     }
     if (waitedMs > beforePlanMs) {
       return yield* new BackupError({
-        message: `${archive.name} cannot be restored, because ${cause}. Let that database complete it. If it writes nothing more, a start after ${timeText(abandonedAtMs)} begins with an empty database`
+        message: `${archive.name} cannot be restored, because ${cause}. Let that database complete it. If it writes nothing more, a start after ${timeText(abandonedAtMs)} begins with an empty database. ${declareDeadAdvice(archive, log.timeline.last)}`
       })
     }
     onProgress?.(waiting(cause))

@@ -14,9 +14,10 @@ import { BackupError, codeOf, isDamage } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import { readHandoverRecord } from "../handover/HandoverRecord.ts"
-import { findAbandonedAtMs } from "../log/firstBase.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { readLogObject } from "../log/readLog.ts"
+import { findAbandonedAtMs } from "../ownership/firstBase.ts"
+import { shellWord } from "../ownership/states.ts"
 import { findPlace, type InLog, type Refused } from "../writer/findPlace.ts"
 import type { WriterParts } from "../writer/LogAppender.ts"
 import { checkTimeline } from "../writer/losses.ts"
@@ -25,7 +26,8 @@ import { hasMarks, type Marks } from "../writer/marks.ts"
 import { hasServed } from "../writer/servedMark.ts"
 import { contentOf, decodeRestored } from "../writer/takeover.ts"
 import type { WriterError } from "../writer/WriterError.ts"
-import { besideFirstBase, checkNewDatabase, refusalText } from "./newDatabase.ts"
+import { besideFirstBase, besideOtherBackup, checkNewDatabase, refusalText } from "./newDatabase.ts"
+import { writerRefusals } from "./reportFiles.ts"
 
 /** How long a database with data waits for its archive at its start. */
 export const startWaitMsMax = 3_000
@@ -43,11 +45,11 @@ export type Start = "current" | "unconfirmed"
 type Parts = Pick<WriterParts, "archive" | "endpoint">
 type Finding = Start | BackupError
 
-const behind = ({ archive, endpoint: { noun } }: Parts, cause: string): BackupError => {
+export const behind = ({ archive, endpoint: { noun } }: Parts, cause: string): BackupError => {
   const target =
     noun === "cluster"
       ? "a new cluster on empty directories"
-      : `a new directory with \`reefkv ctl --data NEW_DIRECTORY restore ${archive.name}\``
+      : `a new directory with \`reefkv ctl --data NEW_DIRECTORY restore ${shellWord(archive.name)}\``
   return new BackupError({
     code: "behind-archive",
     message: `this ${noun} ${refusalText} ${cause}. Its data is unchanged. Restore the archive into ${target}, or keep this data and name a new archive`
@@ -63,29 +65,30 @@ const leavingHandovers = (archive: Archive, cause: string): BackupError =>
     message: `${cause}. Stop the other databases of ${archive.name}, open this one as an embedded database with restoreIfEmpty, write to it, and close it. Then try again`
   })
 
-/** The problems that a writer of release 0.14 reports when it refuses an archive, or is replaced. */
-const writerRefusals =
-  /has changes that this \w+ lacks|another writer has continued|has received changes since|Put that object back|but its store lacks that/
-
 /**
  * True if the report shows that an older copy has served while it was already behind `last`. A failure alone does not
  * show that, because the copy may have been made during an outage, after which the original continued the log.
  */
 const showsServiceBehind = (
-  { is_complete, problem = "", reported_ms, state }: BackupReport,
+  { is_complete, lag_ms, problem = "", reported_ms, state }: BackupReport,
   last: LogHead
 ): boolean => {
   if (writerRefusals.test(problem)) return true
   const hasFailed = is_complete !== true && state !== "following" && state !== "base"
-  const hadOption = !problem.includes("without the option backup")
-  return hasFailed && hadOption && reported_ms > physicalMsOf(last.to) + timestampLagMsMax
+  // A script or a tool renews the time of a complete backup's report, but leaves its lag at 0 (unattended.ts).
+  return hasFailed && lag_ms > 0 && reported_ms > physicalMsOf(last.to) + timestampLagMsMax
 }
 
 /**
  * True if this database itself has continued the log beyond its claims. If a stranger has written the last object, the
- * objects at the highest claim tell who came first. If they are gone, nothing shows that the database was displaced.
+ * objects at the highest claim tell who came first. If they have expired, the first object of the oldest base decides.
  */
-const isOlderCopy = Effect.fnUntraced(function* ({ archive, endpoint }: Parts, marks: Marks, last: LogHead) {
+const isOlderCopy = Effect.fnUntraced(function* (
+  { archive, endpoint }: Parts,
+  marks: Marks,
+  last: LogHead,
+  firstKept = 0
+) {
   const isOwn = ({ cluster, keyspace }: LogHead): boolean =>
     cluster === String(endpoint.clusterId) && keyspace === endpoint.data.form.keyspace?.name
   if (isOwn(last)) return true
@@ -95,33 +98,36 @@ const isOlderCopy = Effect.fnUntraced(function* ({ archive, endpoint }: Parts, m
   // A run claims a number before it creates the object, so another run can have created the claimed number.
   const atClaim = yield* read(claimed)
   if (atClaim !== undefined && !marks.hasClaimed(atClaim)) return isOwn(atClaim)
-  const next = yield* read(claimed + 1)
-  return next === undefined || isOwn(next)
+  const next = (yield* read(claimed + 1)) ?? (firstKept > claimed + 1 ? yield* read(firstKept) : undefined)
+  return next !== undefined && isOwn(next)
 })
 
 /** Judges a database whose writer will refuse the archive. `report` is that of its last run with this archive. */
 const judgeRefused = Effect.fnUntraced(function* (
   parts: Parts,
   marks: Marks,
-  { end, last }: Refused,
+  { end, last, message }: Refused,
   report: BackupReport | undefined
 ): Effect.fn.Return<Finding, WriterError> {
   const { archive, endpoint } = parts
   const hasUsed = report !== undefined || marks.positionsNamed(archive).length > 0
-  if (end === undefined || last === undefined) return hasUsed ? "unconfirmed" : neverUsed(parts)
+  if (end === undefined || last === undefined)
+    return hasUsed ? "unconfirmed" : besideOtherBackup(endpoint.noun, message)
   const { damage, timeline } = end
   // The archive has lost its end. A position would have let the writer prove that.
   const hasPosition = marks.positionsNamed(archive).some(({ log }) => log === last.log)
   if (marks.highestClaim(last.log) > last.number && !hasPosition) return "unconfirmed"
   if (marks.isInHandovers && (yield* readHandoverRecord(endpoint))?.log === last.log)
     return leavingHandovers(archive, "another database has held the archive after this one")
-  const isOlder = yield* isOlderCopy(parts, marks, last)
-  const mayServe = isOlder ? report !== undefined && showsServiceBehind(report, last) : hasUsed || marks.knows(last.log)
+  const isOlder = yield* isOlderCopy(parts, marks, last, timeline?.bases[0]?.firstLog)
+  const restored = decodeRestored(marks.restoredText(last.log))
+  // The first log object of a restored database removes its mark. A claim beside that mark has lost to another writer.
+  const hasWritten = marks.knows(last.log) && restored === undefined
+  const mayServe = isOlder ? report !== undefined && showsServiceBehind(report, last) : hasUsed || hasWritten
   if (mayServe) return "unconfirmed"
   if (damage === undefined && timeline?.bases.length === 0)
-    return besideFirstBase(archive, endpoint.noun, yield* findAbandonedAtMs(archive, timeline))
+    return besideFirstBase(archive, endpoint.noun, last, yield* findAbandonedAtMs(archive, timeline))
   if (isOlder) return behind(parts, `it is an older copy: its archive ${archive.name} has later changes`)
-  const restored = decodeRestored(marks.restoredText(last.log))
   if (restored === undefined) return neverUsed(parts)
   // The copy lacks nothing. Its writer refuses the archive only because a container holds it.
   if (timeline !== undefined && restored.content === contentOf(timeline)) return "unconfirmed"

@@ -9,8 +9,10 @@ import type { Archive } from "../archive/Archive.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
-import { findAbandonedAtMs } from "../log/firstBase.ts"
+import type { LogHead } from "../log/LogObject.ts"
 import { timeText } from "../log/Timeline.ts"
+import { findAbandonedAtMs } from "../ownership/firstBase.ts"
+import { declareDeadAdvice, shellWord } from "../ownership/states.ts"
 import { findLog, isManualBackup } from "../replay/chooseSource.ts"
 import { isNew } from "../replay/restoreIfEmpty.ts"
 
@@ -20,17 +22,21 @@ const repeatsMax = 2
 export const refusalText = "does not start, because"
 
 /** Refuses a database beside a log that has no base yet, and whose writer may still complete it. */
-export const besideFirstBase = ({ name }: Archive, noun: BackupEndpoint["noun"], abandonedAtMs: number) =>
+export const besideFirstBase = (archive: Archive, noun: BackupEndpoint["noun"], last: LogHead, abandonedAtMs: number) =>
   new BackupError({
     code: "behind-archive",
-    message: `this ${noun} ${refusalText} another database has begun a backup in ${name}, which cannot be restored yet. Name a new archive. If that database writes nothing more, a start after ${timeText(abandonedAtMs)} replaces its backup`
+    message: `this ${noun} ${refusalText} another database has begun a backup in ${archive.name}, which cannot be restored yet. Name a new archive. If that database writes nothing more, a start after ${timeText(abandonedAtMs)} replaces its backup. ${declareDeadAdvice(archive, last)}`
   })
+
+/** Refuses a database beside a backup that no database can continue. A restore would not end this refusal. */
+export const besideOtherBackup = (noun: BackupEndpoint["noun"], cause: string) =>
+  new BackupError({ code: "behind-archive", message: `this ${noun} ${refusalText} ${cause}` })
 
 const besideData = ({ name }: Archive, noun: BackupEndpoint["noun"]) => {
   const how =
     noun === "cluster"
       ? "with the option restoreIfEmpty or with `reefkv ctl restore`"
-      : "first with `reefkv ctl restore`"
+      : `with \`reefkv ctl --data DIRECTORY restore ${shellWord(name)}\`, or into memory with the option restoreIfEmpty`
   return new BackupError({
     code: "behind-archive",
     message: `this ${noun} is new and empty, but its archive ${name} has data. If its volume is not mounted, mount it. Otherwise restore the archive ${how}, or name a new archive`
@@ -40,10 +46,14 @@ const besideData = ({ name }: Archive, noun: BackupEndpoint["noun"]) => {
 /** Returns the refusal of a new database, or undefined if the archive is empty or abandoned. */
 const findRefusal = Effect.fnUntraced(function* (archive: Archive, noun: BackupEndpoint["noun"]) {
   const log = yield* findLog(archive)
-  if (log === undefined) return (yield* isManualBackup(archive)) ? besideData(archive, noun) : undefined
+  if (log === undefined) {
+    const cause = `${archive.name} holds a manual backup: name another archive`
+    return (yield* isManualBackup(archive)) ? besideOtherBackup(noun, cause) : undefined
+  }
   if (log.damage !== undefined || log.timeline.bases.length > 0) return besideData(archive, noun)
   const abandonedAtMs = yield* findAbandonedAtMs(archive, log.timeline)
-  return (yield* Clock.currentTimeMillis) < abandonedAtMs ? besideFirstBase(archive, noun, abandonedAtMs) : undefined
+  if ((yield* Clock.currentTimeMillis) >= abandonedAtMs) return undefined
+  return besideFirstBase(archive, noun, log.timeline.last, abandonedAtMs)
 })
 
 /**

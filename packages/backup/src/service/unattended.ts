@@ -2,7 +2,7 @@
  * Marks a directory's backup as stopped when a process without the option `backup` opens the directory. That process
  * may change the data, so the saved report must no longer say that all is well.
  */
-import { readReports, writeReport } from "./reportFiles.ts"
+import { readReports, writeReport, writerRefusals } from "./reportFiles.ts"
 
 /**
  * Saves in the report of the option `backup` that the backup has stopped because of `problem`. Returns the name of the
@@ -18,6 +18,8 @@ export const markUnattended = (
   if (report === undefined || report.problem === problem) return undefined
   if (onlyIfClosed && report.is_complete !== true) return undefined
   const reported_ms = report.is_complete === true ? Date.now() : report.reported_ms
-  writeReport(directory, { ...report, state: "stopped", problem, is_complete: undefined, reported_ms })
+  // Keep a writer's refusal. It can be the only proof that the database has served behind its archive (checkStart.ts).
+  const shown = writerRefusals.test(report.problem ?? "") ? report.problem : problem
+  writeReport(directory, { ...report, state: "stopped", problem: shown, is_complete: undefined, reported_ms })
   return report.to
 }

@@ -3,14 +3,16 @@
  * its writer has died, another database must be able to take it over, or no container would ever start again.
  *
  * The writer of a cluster cannot be asked whether it is alive, and one file of its base can take many
- * minutes. The archive therefore counts as abandoned only long after its last sign of activity.
+ * minutes. The archive therefore counts as abandoned only long after its last sign of activity, or once a user has
+ * declared its writer dead.
  */
 
 import { Effect, Stream } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
-import { dateOf } from "./calendar.ts"
-import { basesPrefix, type Timeline } from "./Timeline.ts"
+import { dateOf } from "../log/calendar.ts"
+import { basesPrefix, type Timeline } from "../log/Timeline.ts"
+import { hasCloseRecord } from "./closeRecord.ts"
 
 /**
  * The timeout for an archive that has log objects but no files of a base. It is short because a writer creates the plan
@@ -26,6 +28,7 @@ const bytesPerMsMin = 1_000
 
 /** The time from which an archive without bases counts as abandoned, in Unix milliseconds. */
 export const findAbandonedAtMs = Effect.fnUntraced(function* (archive: Archive, { last }: Timeline) {
+  if (yield* withArchiveRetries(hasCloseRecord(archive, last))) return 0
   const loggedMs = dateOf(last, last.to)
   let begunMs: number | undefined
   let bytes = 0
