@@ -34,7 +34,10 @@ export interface BackupReport {
   readonly problem?: string | undefined
   /** Set if the backup works, but the archive's server is unsafe. */
   readonly warning?: string | undefined
-  /** True if the cluster has not served since its start, because it is new or its archive conflicts with it. */
+  /**
+   * True if the cluster has not served since its start, because it is new or its archive conflicts with it. In a
+   * directory, it is true if the backup does not work, and the database acknowledges no writes meanwhile.
+   */
   readonly is_withheld?: boolean | undefined
   /** True if the writer has sent everything, and the database's directory was closed. */
   readonly is_complete?: boolean | undefined
@@ -222,7 +225,7 @@ export const findBackupProblem = (report: BackupReport, place: "cluster" | "dire
       ? begins(text, "Wait for the restore before you use the data.")
       : stands(`the ${place} cannot be restored from ${to}${because}`, "Remove the cause. The restore is retried.")
   }
-  if (report.is_withheld === true && state === "failing") {
+  if (place === "cluster" && report.is_withheld === true && state === "failing") {
     return stands(`the cluster does not serve${because}`, "The check of the archive is repeated.")
   }
   const behind = restorable.length === 0 ? "has nothing to restore" : `is ${lagText(lag_ms)} behind`

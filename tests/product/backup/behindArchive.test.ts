@@ -2,9 +2,10 @@
 import { expect, test } from "bun:test"
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { readReports, writeReport } from "../../../packages/backup/src/service/reportFiles.ts"
 import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
-import { sampleOf } from "../../../scripts/sample.ts"
+import { ciOrHunt, sampleOf } from "../../../scripts/sample.ts"
 import { pause, useVirtualTime } from "../virtualTime.ts"
 import { makePrograms } from "./programs.ts"
 import { look, order } from "./shop.ts"
@@ -140,18 +141,27 @@ const stories: Record<string, [cause: string, story: (world: World) => Promise<u
       await world.run("stranger")
     }
   ],
+  "an older copy that ctl has written to": [
+    "older copy",
+    async (world) => {
+      await olderCopy(world)
+      await pause(5_000)
+      await world.ctl("--data", world.at("late"), "put", "k", "1")
+    }
+  ],
+  "an older copy that has tried restoreIfEmpty": [
+    "older copy",
+    async (world) => {
+      await olderCopy(world)
+      const db = await world.start("late", { restoreIfEmpty: true })
+      await expect(db.raw.put("k", "1")).rejects.toThrow("older copy")
+      await expect(db.close()).rejects.toThrow("older copy")
+    }
+  ],
   "a seeded directory": ["never used", ({ run, seed }) => run("db").then(() => seed("late"))],
   "a seeded directory beside an encrypted archive": [
     "never used",
     ({ run, seed }) => run("db", order, { key: "ab".repeat(32) }).then(() => seed("late"))
-  ],
-  "a seeded directory beside a manual backup": [
-    "never used",
-    async ({ seed, to }) => {
-      await using other = await open()
-      await other.backup(to)
-      await seed("late")
-    }
   ],
   "a restored directory whose original has written since": [
     "has received changes since",
@@ -163,7 +173,12 @@ const stories: Record<string, [cause: string, story: (world: World) => Promise<u
   ]
 }
 
-test.each(sampleOf(Object.keys(stories), (name) => !/closed directory|manual backup|was displaced|not closed|encrypted|once started/.test(name)))(
+test.each(
+  sampleOf(
+    Object.keys(stories),
+    (name) => !/closed directory|was displaced|not closed|encrypted|once started/.test(name)
+  )
+)(
   "%s is refused at each start, and keeps its data for a new archive",
   async (name) => {
     await using world = makeWorld()
@@ -207,6 +222,64 @@ test(
 )
 
 test(
+  "beside a manual backup, the error advises another archive, because a restore would not end the refusal",
+  async () => {
+    await using world = makeWorld()
+    await using other = await open()
+    await other.backup(world.to)
+    await world.seed("seeded")
+    const message = expect.stringMatching(/holds a manual backup: name another archive$/)
+    for (const name of ["new", "seeded"])
+      await expect(world.start(name)).rejects.toMatchObject({ code: "behind-archive", message })
+  },
+  timeoutMs
+)
+
+test(
+  "an outage does not end a refusal, and a refusal that has ended does not stop a start during an outage",
+  async () => {
+    await using world = makeWorld()
+    await olderCopy(world)
+    await expect(world.start("late")).rejects.toMatchObject(behind("older copy"))
+    await world.duringOutage(() => expect(world.start("late")).rejects.toMatchObject(behind("was refused")))
+    await expect(world.start("late")).rejects.toMatchObject(behind("older copy"))
+    for (const [name, more] of [
+      ["late", {}],
+      ["db", { restoreIfEmpty: true }]
+    ]) {
+      await expect(world.start(name)).rejects.toMatchObject({ code: "behind-archive" })
+      rmSync(world.to, { recursive: true })
+      await world.run(name, order, more)
+      await world.duringOutage(async () => {
+        const db = await world.start(name)
+        await order(db)
+        await expect(db.close()).rejects.toThrow("may lack acknowledged writes")
+      })
+    }
+  },
+  timeoutMs
+)
+
+test.each([false, true])(
+  "a copy that has served without the record of it keeps serving after a script (the original has written since: %p)",
+  async (hasWritten) => {
+    await using world = makeWorld()
+    await olderCopy(world)
+    // The reports that release 0.14 leaves: of its writer, and of its script.
+    const [report] = readReports(world.at("late"))
+    const problem = hasWritten
+      ? `${world.to} has changes that this database lacks`
+      : "process 1 has opened the directory without the option backup"
+    await pause(5_000)
+    writeReport(world.at("late"), { ...report, is_complete: undefined, lag_ms: 900, problem, reported_ms: Date.now() })
+    if (hasWritten) await world.run("db")
+    await world.seed("late")
+    await world.expectLoud("late")
+  },
+  timeoutMs
+)
+
+test(
   "a database that a restore to an earlier time has displaced serves across restarts, and so does the restored one",
   async () => {
     await using world = makeWorld()
@@ -234,8 +307,8 @@ test(
     await world.run("twin")
     await world.expectLoud("db")
     await expect(db.close()).rejects.toThrow("may lack acknowledged writes")
-    // A program without the option replaces the report, so only the record remains.
-    await (await open(world.at("db"), { onEvent() {} })).close()
+    // The record suffices without the report.
+    rmSync(world.at("db", "scheduler", "backups"), { recursive: true })
     await world.expectLoud("db")
   },
   timeoutMs
@@ -279,12 +352,18 @@ test(
   timeoutMs
 )
 
-test.each(["new", "seeded", "copied"])(
+test.each(["new", "seeded", "copied", "restored"])(
   "of two %s directories that start at the same time, one serves, and the other stays refused",
   async (kind) => {
     await using world = makeWorld()
     const names = ["a", "b"]
     if (kind === "copied") await world.run("a").then(() => world.copy("a", "b"))
+    if (kind === "restored") {
+      await world.run("db").then(() => pause(5_000))
+      const at = new Date(Date.now())
+      await pause(5_000).then(() => world.run("db"))
+      for (const name of names) await world.restore(name, { at })
+    }
     if (kind === "seeded") for (const name of names) await world.seed(name)
     const starts = await Promise.allSettled(names.map((name) => world.start(name)))
     const winners = starts.flatMap(({ value }) => value ?? [])
@@ -294,6 +373,20 @@ test.each(["new", "seeded", "copied"])(
     await expect(world.start(loser)).rejects.toMatchObject({ code: "behind-archive" })
     if (kind === "new")
       await world.run(loser, async (db) => expect((await look(db)).rows).toBe(1), { restoreIfEmpty: true })
+  },
+  timeoutMs
+)
+
+test.each(ciOrHunt(["seeded"], ["new", "seeded"]))(
+  "of two %s directories that start at the same time with several opens each, only one has opens that serve",
+  async (kind) => {
+    await using world = makeWorld()
+    const names = ["a", "b", "a", "b", "a", "b"]
+    if (kind === "seeded") for (const name of ["a", "b"]) await world.seed(name)
+    const starts = await Promise.allSettled(names.map((name) => world.start(name)))
+    await Promise.allSettled(starts.map(({ value }) => value?.close()))
+    const outcomes = starts.map(({ reason }, i) => `${names[i]} ${reason?.code ?? "serves"}`)
+    expect(["a serves,b behind-archive", "a behind-archive,b serves"]).toContain([...new Set(outcomes)].sort().join())
   },
   timeoutMs
 )

@@ -1,38 +1,46 @@
 /** Applies the check of a start (checkStart.ts) to `open` with the option `backup`, but without `restoreIfEmpty`. */
 
 import { type EmbeddedStore, handoverRecordName } from "@reefkv/embedded"
-import { messageOf } from "@reefkv/wire"
+import { type BackupReport, messageOf } from "@reefkv/wire"
 import { Effect, Option } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { answerDeadline } from "../endpoint/schedulerCalls.ts"
-import { readMarks } from "../writer/marks.ts"
-import { recordServing } from "../writer/servedMark.ts"
-import { checkStart } from "./checkStart.ts"
-import { forgetReport, readReports } from "./reportFiles.ts"
+import { idOf, readMarks } from "../writer/marks.ts"
+import { recordServing, refusedName } from "../writer/servedMark.ts"
+import { behind, checkStart } from "./checkStart.ts"
+import { forgetReport, readReports, writerRefusals } from "./reportFiles.ts"
 
 const repeatsMax = 2
 const ownerMsMax = 1_000
 
-/** True if another `open` of the directory runs the writer of this archive, and so has passed the check. */
-const isServedAlready = (embedded: EmbeddedStore, archive: Archive): Effect.Effect<boolean> =>
+/** Returns the writer's report if another `open` of the directory serves with this archive, and so has passed the check. */
+const askServingOwner = (embedded: EmbeddedStore, archive: Archive): Effect.Effect<BackupReport | undefined> =>
   Effect.flatMap(
     answerDeadline,
     (deadlineMs) =>
       embedded.parts.at(-1)?.pd.askBackupWriter?.("status", deadlineMs) ?? Effect.succeed("no-writer" as const)
   ).pipe(
-    Effect.map((answer) => typeof answer !== "string" && answer.report.to === archive.name),
+    Effect.map((answer) => (typeof answer === "string" ? undefined : answer.report)),
+    Effect.map((report) => (report?.to === archive.name && report.is_withheld !== true ? report : undefined)),
     Effect.timeout(ownerMsMax),
-    Effect.orElseSucceed(() => false)
+    Effect.orElseSucceed(() => undefined)
   )
 
-/** Reports that cannot be read show nothing. The backup reports that failure once it runs. */
+/**
+ * Returns the reports that can show that the database has served. Reports that cannot be read show nothing. The backup
+ * reports that failure once it runs.
+ */
 const savedReports = (directory: string | undefined) =>
   Effect.orElseSucceed(
-    Effect.try(() => (directory === undefined ? [] : readReports(directory))),
+    Effect.try(() => (directory === undefined ? [] : readReports(directory).filter((one) => one.is_withheld !== true))),
     () => []
   )
+
+/** The start is refused even if the record cannot be written, and the refusal is the error to report. */
+const recordRefusal = ({ records }: BackupEndpoint, archive: Archive) =>
+  Effect.ignore(records.set(refusedName, idOf(archive)))
 
 /**
  * Fails if the database must not serve, and returns true if it takes part in handovers. A damaged database opens, and
@@ -42,8 +50,21 @@ export const checkPlainOpen = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive, embedded: EmbeddedStore, directory: string | undefined) {
     const { isInHandovers } = yield* readMarks(endpoint)
     // The owner of a directory of handovers may be a standby, which has passed no such check.
-    if (!isInHandovers && (yield* isServedAlready(embedded, archive))) return false
-    const start = yield* checkStart(endpoint, archive, yield* savedReports(directory))
+    const ofOwner = isInHandovers ? undefined : yield* askServingOwner(embedded, archive)
+    if (ofOwner !== undefined) {
+      // An owner of release 0.14 has written no record, and may close before this start ends.
+      if (writerRefusals.test(ofOwner.problem ?? "")) yield* recordServing(endpoint, archive)
+      return false
+    }
+    const needsAnswer = (yield* endpoint.records.get(refusedName)) === idOf(archive)
+    const start = yield* checkStart(endpoint, archive, yield* savedReports(directory), { needsAnswer }).pipe(
+      Effect.catchTag("BackupError", (error) => {
+        if (error.code === "behind-archive") return Effect.andThen(recordRefusal(endpoint, archive), Effect.fail(error))
+        const cause = `its last start was refused, and the archive cannot be checked again: ${error.message}`
+        return Effect.fail(needsAnswer ? behind({ archive, endpoint }, cause) : error)
+      })
+    )
+    if (needsAnswer) yield* endpoint.records.set(refusedName, undefined)
     if (start === "unconfirmed") yield* recordServing(endpoint, archive)
     return isInHandovers
   },
@@ -62,9 +83,13 @@ export const checkPlainOpen = Effect.fnUntraced(
 export const recheckPlainOpen = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
+  embedded: EmbeddedStore,
   msMax: number
 ) {
-  const check = Effect.timeoutOption(checkStart(endpoint, archive), msMax)
+  const ownCheck = Effect.flatMap(askServingOwner(embedded, archive), (ofOwner) =>
+    ofOwner === undefined ? checkStart(endpoint, archive) : Effect.succeed("current" as const)
+  )
+  const check = Effect.timeoutOption(ownCheck, msMax)
   // Any other failure is the writer's to report.
   const start = yield* Effect.catchIf(
     check,
@@ -79,10 +104,12 @@ export const recheckPlainOpen = Effect.fnUntraced(function* (
  * database has served, and its claim in a log that was never created would keep an empty database from counting as new.
  */
 export const forgetRefusedStart = Effect.fnUntraced(function* (
-  { records }: BackupEndpoint,
+  endpoint: BackupEndpoint,
   archive: Archive,
   directory: string | undefined
 ) {
+  const { records } = endpoint
+  yield* recordRefusal(endpoint, archive)
   const all = yield* records.list("log/")
   if (all.every(({ name, text }) => name.includes("/run/") && text === "1"))
     yield* records.update({ remove: all.map(({ name }) => name) })

@@ -3,6 +3,9 @@
  * acknowledged writes that exist nowhere else, so no later start is refused because of that archive
  * (service/checkStart.ts). The writer removes the record when it continues an archive. Otherwise every later copy of
  * the database would inherit the permission.
+ *
+ * The record `refused` is its opposite: the last start of this directory beside the archive was refused, so the next
+ * one needs the archive's answer. A cluster keeps that fact in its status report.
  */
 import { Effect } from "effect"
 import type { Archive } from "../archive/Archive.ts"
@@ -10,6 +13,7 @@ import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { idOf } from "./marks.ts"
 
 export const servedName = "served"
+export const refusedName = "refused"
 /** A salvage writes this text, because it does not know the archive. The first start replaces it. */
 const salvagedText = "salvaged"
 
