@@ -38,7 +38,7 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
   {
     name: "an older copy serves",
     in: "judgeRefused",
-    from: "yield* isOlderCopy(parts, marks, last)",
+    from: "yield* isOlderCopy(parts, marks, last, timeline?.bases[0]?.firstLog)",
     to: "false",
     foundBy: "all kinds",
     breaks: "rule B"
@@ -54,7 +54,7 @@ export const plantedBugs: ReadonlyArray<PlantedBug> = [
   {
     name: "a displaced database is refused",
     in: "judgeRefused",
-    from: "hasUsed || marks.knows(last.log)",
+    from: "hasUsed || hasWritten",
     to: "false",
     foundBy: "all kinds",
     breaks: "liveness"
