@@ -19,7 +19,7 @@ const entries = fc.array(
   { minLength: 1, maxLength: 12 }
 )
 
-test("a list has every key that has changed since a mark, wherever the replica's batches end", () => {
+test("a list has every key that has changed since a mark, wherever the replica's batches end", async () => {
   const listsAllChanges = fc.property(entries, fc.constantFrom(undefined, 200), (log, bytesMax) => {
     const engine = makeMemoryEngine()
     const tryRead = (_: number, read: () => void) => {
@@ -59,5 +59,5 @@ test("a list has every key that has changed since a mark, wherever the replica's
       if (listed !== undefined || isComplete) expect(listed, `since ${mark}`).toEqual(expect.arrayContaining(changed))
     }
   })
-  fc.assert(listsAllChanges, { numRuns: 300 })
+  await fc.assert(listsAllChanges, { numRuns: 300 })
 })
