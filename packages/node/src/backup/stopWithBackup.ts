@@ -141,10 +141,13 @@ export const stopWithBackup = Effect.fnUntraced(function* (
     }
     if (!isWithheld) {
       yield* cluster.close(Math.min(closeMsMax, yield* msBeforeSeal))
-      omitted = yield* Effect.timeoutOrElse(cluster.whyKeyspaceOmitted, {
+      const found = yield* Effect.timeoutOrElse(cluster.whyKeyspaceOmitted, {
         duration: yield* msBeforeSeal,
         orElse: () => Effect.succeed("the other keyspaces were not checked in time")
       })
+      // A process that has sealed the stores has made this check, and reports its result. Its end can fail this one.
+      const now = found === undefined ? [] : answering(yield* noteAll(cluster, storesOf(stopped), StopStep.Ask))
+      omitted = now.some(isSealed) ? undefined : found
     }
     const seal = ({ answer: { stopId }, store }: Answers[number]) =>
       Effect.map(cluster.note(store, StopStep.Seal, stopId), (answer) => ({ store, answer }))

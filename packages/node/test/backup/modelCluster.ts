@@ -27,6 +27,7 @@ export const makeCluster = Effect.fnUntraced(function* (size: number, regions = 
   const up = new Map()
   const seen = { acknowledged: 0, archived: 0, refused: 0, flushes: 0, notes: 0, hasArchive: true, unreachable: 0 }
   Object.assign(seen, { checks: 0, closes: 0, isClosed: false, afterClose: 0, failure: undefined, isWithheld: false })
+  Object.assign(seen, { omitted: undefined, keyspacesMs: 0 })
   const hasQuorum = (some) => 2 * some.filter((id) => up.has(id)).length > some.length
   const ofLeader = (value) => Effect.suspend(() => (hasQuorum(ids) ? Effect.sync(value) : Effect.fail("no leader")))
   const leaderOf = (voters) => voters.findLast((id) => up.has(id))
@@ -103,7 +104,15 @@ export const makeCluster = Effect.fnUntraced(function* (size: number, regions = 
       (why) => (why === undefined ? Effect.void : Effect.fail(why))
     ),
     isWithheld: ofLeader(() => seen.isWithheld),
-    whyKeyspaceOmitted: Effect.sync(() => seen.omitted),
+    whyKeyspaceOmitted: Effect.suspend(() =>
+      Effect.delay(
+        Effect.catch(
+          ofLeader(() => seen.omitted),
+          Effect.succeed
+        ),
+        id * seen.keyspacesMs
+      )
+    ),
     close: () => Effect.ignore(inTerm((start) => start.close())),
     note: (store, step, stopId = 0) =>
       Effect.delay(

@@ -62,6 +62,19 @@ test(
 )
 
 test(
+  "nodes that stop together do not fail because the first one leaves while another checks the keyspaces",
+  onVirtualTime(function* () {
+    for (const keyspacesMs of [30, 100, 250, 400]) {
+      const { seen, stop } = yield* makeCluster(3)
+      seen.keyspacesMs = keyspacesMs
+      yield* stop(3)
+      const outcomes = yield* Effect.forEach([1, 2], (id) => stop(id, { closeMs: 10 }), { concurrency: 2 })
+      expect(outcomes).toEqual(["complete", "complete"])
+    }
+  })
+)
+
+test(
   "a node that returns ends the refusal of writes and the seal",
   onVirtualTime(function* () {
     const { kill, seen, start, stop, stopApart } = yield* makeCluster(3)
