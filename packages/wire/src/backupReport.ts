@@ -197,6 +197,13 @@ export const reportsOfKeyspace = (
 ): ReadonlyArray<BackupReport> =>
   reports.filter(({ keyspace = defaultKeyspace }) => keyspace === (name || defaultKeyspace))
 
+/**
+ * True if the writer has stopped for longer than a running one may lag. One that has just stopped does not count,
+ * because it may be stopping together with its cluster. `report` must be a result of `backupAsOf`.
+ */
+export const hasLongStopped = ({ interval_ms = 0, lag_ms, state }: BackupReport): boolean =>
+  state === "stopped" && lag_ms > backupLagMsMax + interval_ms
+
 /** The problem of a keyspace that none of the cluster's continuous backups contains. */
 export const omittedKeyspace = (name = defaultKeyspace): BackupProblem => ({
   kind: "backup-stands",

@@ -6,6 +6,7 @@ import {
   backuppb,
   defaultKeyspace,
   EMPTY,
+  hasLongStopped,
   KEYSPACE_ID_DEFAULT,
   metapb,
   omittedKeyspace,
@@ -108,8 +109,8 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
     whyKeyspaceOmitted: Effect.gen(function* () {
       const reports = yield* askReports([address])
       // Only a backup of a cluster with API version V2 names its keyspace.
-      const followed = reports.flatMap(({ keyspace }) => keyspace ?? [])
-      if (followed.length === 0) return undefined
+      if (reports.every(({ keyspace }) => keyspace === undefined)) return undefined
+      const followed = reports.flatMap((one) => (hasLongStopped(one) ? [] : (one.keyspace ?? [])))
       const own = { apiVersion: "V2", keyspace: { id: KEYSPACE_ID_DEFAULT, name: defaultKeyspace } } as const
       const [name] = yield* keyspacesWithData(yield* connectPd, [address], own, followed)
       return name && `${omittedKeyspace(name).text}, which has data`
