@@ -147,6 +147,50 @@ huntTest(
 )
 
 huntTest(
+  "a cluster with API version v1 serves although its mixture of keys cannot be backed up",
+  async () => {
+    await using programs = makePrograms()
+    const cluster = makeNode(programs, "node")
+    const node = await cluster.start("--storage.api-version", "v1")
+    await using db = await cluster.connect()
+    await using other = await cluster.connect()
+    await order(db)
+    await other.raw.put("raw", "1")
+    await node.kill()
+    await cluster.start()
+    expect(await order(db)).toBe(2)
+  },
+  timeoutMs
+)
+
+huntTest(
+  "a cluster that got an unreadable archive while it served also serves after a restart",
+  async () => {
+    await using programs = makePrograms()
+    const to = programs.at("archive")
+    await (await open(programs.at("old"), { backup: { to, key: "ab".repeat(32) } })).close()
+    const [pd, storeAddress] = freeAddresses(2)
+    const start = async (kind: string, address: string, ...flags) => {
+      const server = programs.reefkv([kind, "--server.addr", address, "--storage.data-dir", kind, ...flags])
+      await server.waitForLine(/listening on/)
+      return server
+    }
+    const startStore = () => start("store", storeAddress, "--pd.endpoints", pd, "--server.status-addr", "")
+    let [scheduler, store] = await Promise.all([start("scheduler", pd), startStore()])
+    await using db = await connect(pd, { timeoutMs: 30_000, onEvent() {} })
+    await order(db)
+    await scheduler.kill()
+    scheduler = await start("scheduler", pd, "--backup.to", to)
+    await awaitCondition("the backup fails", async () => (await db.backupStatus())?.state === "failing" || undefined)
+    await order(db)
+    await Promise.all([scheduler.kill(), store.kill()])
+    await Promise.all([start("scheduler", pd, "--backup.to", to), startStore()])
+    expect(await order(db)).toBe(3)
+  },
+  timeoutMs
+)
+
+huntTest(
   "a cluster that has lost its scheduler serves, also after a further restart",
   async () => {
     await using programs = makePrograms()

@@ -5,11 +5,11 @@ import { Clock, Effect, Fiber, Stream } from "effect"
 import { dayMs, gated, inWorld, keysAt, openStore, type Store, until, viewOf } from "../writerWorld.ts"
 
 const timeoutMs = 60_000
+const names = { source: "option", writer: "test" } as const
 
 /** Returns the writer of a cluster that may serve, and otherwise the code or the reason of its failure. */
 const attempt = (store: Store, archive, { isWithheld = false, restores = false } = {}) => {
   const connect = Effect.succeed({ ...store.endpoint, noun: "cluster" as const })
-  const names = { source: "option", writer: "test" } as const
   const startWriter = keepBackup({ archive, connect, keepMs: dayMs, isServing: () => false, onNotice() {}, ...names })
   const restore = restores ? (endpoint) => Effect.asVoid(restoreIfEmpty(endpoint, archive)) : undefined
   const start = startCluster({ archive, connect, restore, startWriter, reports: [], isWithheld })
@@ -52,6 +52,32 @@ test(
     expect(yield* attempt(seeded, silentOf(archive), { isWithheld: true })).toBe("unavailable")
     const beganMs = yield* Clock.currentTimeMillis
     expect(yield* attempt(store, silentOf(archive))).toEqual(serving)
+    expect((yield* Clock.currentTimeMillis) - beganMs).toBeWithin(3_000, 3_100)
+  }),
+  timeoutMs
+)
+
+test(
+  "with API version V1, a region without a quorum delays a cluster by 3 s, and an older copy is still refused",
+  inWorld(function* ({ archive, store }) {
+    yield* fill(store, archive)
+    const data = { ...store.endpoint.data, form: { ...store.endpoint.data.form, apiVersion: "V1" as const } }
+    const start = (records) =>
+      startCluster({
+        archive,
+        connect: Effect.never,
+        connectAsRaw: Effect.succeed({ ...store.endpoint, noun: "cluster" as const, data, records }),
+        startWriter: keepBackup({ archive, connect: Effect.never, keepMs: dayMs, onNotice() {}, ...names }),
+        reports: [],
+        isWithheld: false
+      })
+    const { records } = store.endpoint
+    const earlier = yield* records.list("log/")
+    yield* fill(store, archive)
+    const ofCopy = { ...records, list: () => Effect.succeed(earlier) }
+    expect(yield* Effect.flip(start(ofCopy))).toMatchObject({ code: "behind-archive" })
+    const beganMs = yield* Clock.currentTimeMillis
+    expect(yield* start(records)).toEqual(serving)
     expect((yield* Clock.currentTimeMillis) - beganMs).toBeWithin(3_000, 3_100)
   }),
   timeoutMs

@@ -24,6 +24,8 @@ import type { KeptBackup } from "./keepBackup.ts"
 export interface ClusterStartOptions {
   readonly archive: Archive
   readonly connect: Effect.Effect<BackupEndpoint, BackupError | KvError, Scope.Scope>
+  /** Connects with `assumesRaw`, which needs no region. */
+  readonly connectAsRaw?: ClusterStartOptions["connect"]
   /** The automatic restore, if the cluster may still need one. */
   readonly restore?: ((endpoint: BackupEndpoint) => Effect.Effect<void, BackupError | KvError>) | undefined
   readonly startWriter: Effect.Effect<KeptBackup, never, Scope.Scope>
@@ -60,9 +62,21 @@ const dropLostClaims = Effect.fnUntraced(function* (endpoint: BackupEndpoint, ar
     yield* endpoint.records.update({ remove: claims })
 })
 
+/**
+ * With API version V1, `connect` reads every region, and refuses a mixture of raw and transactional keys. Neither may
+ * keep a cluster from serving, so it is used only if a restore may follow.
+ */
+const connectForCheck = Effect.fnUntraced(function* ({ connect, connectAsRaw = connect }: ClusterStartOptions) {
+  const asRaw = yield* connectAsRaw
+  if (asRaw.data.form.apiVersion !== "V1") return asRaw
+  if ((yield* readRestoreMark(asRaw)) !== undefined) return yield* connect
+  if ((yield* onlyClaims(asRaw)) === undefined) return asRaw
+  return yield* Effect.catchTag(connect, "BackupError", () => Effect.succeed(asRaw))
+})
+
 const attempt = Effect.fnUntraced(function* (options: ClusterStartOptions, writerScope: Scope.Scope) {
   const { archive, isWithheld, reports, restore } = options
-  const endpoint = yield* options.connect
+  const endpoint = yield* connectForCheck(options)
   if (yield* isUnused(endpoint)) yield* dropLostClaims(endpoint, archive)
   const mark = yield* readRestoreMark(endpoint)
   if (restore !== undefined && (mark === undefined ? yield* isNew(endpoint) : mark.isAutomatic === true)) {

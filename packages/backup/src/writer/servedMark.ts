@@ -10,7 +10,7 @@
 import { Effect } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { idOf } from "./marks.ts"
+import { idOf, readMarks } from "./marks.ts"
 
 export const servedName = "served"
 export const refusedName = "refused"
@@ -22,4 +22,9 @@ export const hasServed = ({ records }: BackupEndpoint, archive: Archive) =>
 
 export const recordServing = Effect.fnUntraced(function* ({ records }: BackupEndpoint, archive: Archive) {
   if ((yield* records.get(servedName)) !== idOf(archive)) yield* records.set(servedName, idOf(archive))
+})
+
+/** For a cluster that was already serving when it got this archive, so that no check of a start has seen the two together. */
+export const recordServingUnlessJoined = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {
+  if ((yield* readMarks(endpoint)).positionsNamed(archive).length === 0) yield* recordServing(endpoint, archive)
 })

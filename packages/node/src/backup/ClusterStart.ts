@@ -46,6 +46,7 @@ export interface StartParts<W extends Writer> {
   readonly askStores: (
     isEnough: (answer: backuppb.NoteStopResponse) => boolean
   ) => Effect.Effect<ReadonlyArray<backuppb.NoteStopResponse>>
+  /** Starts the writer of a cluster that already serves. */
   readonly startWriter: Effect.Effect<W, never, Scope.Scope>
   /** `startCluster` of @reefkv/backup. It calls `onRestoring` when a restore begins, and with true when that advances. */
   readonly attempt: (

@@ -127,17 +127,18 @@ const leadBackup = Effect.fnUntraced(function* (
       for (const line of `the cluster was empty: ${backups.describeRestored(restored)}`.split("\n"))
         yield* Effect.logWarning(line)
     })
-  const startWriter = backups.keepBackup({
-    archive,
-    connect,
-    keepMs: values.keepMs,
-    intervalMs: values.intervalMs,
-    source: "option",
-    writer: name,
-    hasRemoteFlushes: true,
-    isServing: (): boolean => start.isServing(),
-    onNotice
-  })
+  const writerOver = (connectWriter: typeof connect) =>
+    backups.keepBackup({
+      archive,
+      connect: connectWriter,
+      keepMs: values.keepMs,
+      intervalMs: values.intervalMs,
+      source: "option",
+      writer: name,
+      hasRemoteFlushes: true,
+      isServing: (): boolean => start.isServing(),
+      onNotice
+    })
 
   const folder = backups.isFolder(archive.name)
     ? yield* backups.makeSharedFolder(archive.name, (): number | undefined => start.writer()?.newestNumber())
@@ -162,14 +163,15 @@ const leadBackup = Effect.fnUntraced(function* (
     archiveName: archive.name,
     hold: isWithheld ? { isRestoring: mayRestore } : undefined,
     askStores: yield* makeAskStores(scheduler),
-    startWriter,
+    startWriter: writerOver(Effect.tap(connect, (target) => backups.recordServingUnlessJoined(target, archive))),
     attempt: (isHeld, onRestoring) =>
       backups.startCluster({
         archive,
         isFirstStart: last === undefined,
         connect,
+        connectAsRaw: connectTo(scheduler, endpoint, { assumesRaw: true }),
         restore: mayRestore ? restore(onRestoring) : undefined,
-        startWriter,
+        startWriter: writerOver(connect),
         reports: earlier === undefined ? [] : [earlier],
         isWithheld: isHeld
       }),
@@ -221,8 +223,12 @@ const reportBeforeWriter = (to: string, writer: string, hold: Hold | undefined):
   ...(hold?.problem !== undefined && { problem: hold.problem })
 })
 
-const connectTo = Effect.fnUntraced(function* (scheduler: SchedulerServiceShape, endpoint: Effect.Effect<string>) {
+const connectTo = Effect.fnUntraced(function* (
+  scheduler: SchedulerServiceShape,
+  endpoint: Effect.Effect<string>,
+  { assumesRaw = false } = {}
+) {
   const { connectEndpoint, passingGate } = yield* loadBackups
   while (!(yield* scheduler.isBootstrapped)) yield* Effect.sleep(bootstrapPollMs)
-  return yield* passingGate(connectEndpoint({ endpoints: [yield* endpoint] }))
+  return yield* passingGate(connectEndpoint({ endpoints: [yield* endpoint], assumesRaw }))
 })
