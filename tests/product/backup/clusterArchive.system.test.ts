@@ -191,6 +191,30 @@ huntTest(
 )
 
 huntTest(
+  "a stop passes unused keyspaces without splitting regions, and still finds one with data",
+  async () => {
+    await using programs = makePrograms()
+    const cluster = makeNode(programs, "node")
+    let node = await cluster.start("--storage.api-version", "v2")
+    await using db = await cluster.connect()
+    await order(db)
+    await db.flushBackup()
+    for (let i = 0; i < 10; i++)
+      await fetch(`http://${cluster.pd}/pd/api/v2/keyspaces`, { method: "POST", body: `{"name":"tenant${i}"}` })
+    expect(await node.stop()).toMatchObject({ code: 0 })
+    node = await cluster.start()
+    expect((await (await fetch(`http://${cluster.pd}/pd/api/v1/regions`)).json()).count).toBeLessThan(10)
+    await using tenant = await connect(cluster.pd, { keyspace: "tenant7", timeoutMs: 30_000, onEvent() {} })
+    await order(tenant)
+    expect(await node.stop()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("keyspace tenant7, which has")
+    })
+  },
+  timeoutMs
+)
+
+huntTest(
   "a cluster that has lost its scheduler serves, also after a further restart",
   async () => {
     await using programs = makePrograms()

@@ -112,7 +112,7 @@ export const connectForStop = Effect.fnUntraced(function* (address: string, to: 
       if (reports.every(({ keyspace }) => keyspace === undefined)) return undefined
       const followed = reports.flatMap((one) => (hasLongStopped(one) ? [] : (one.keyspace ?? [])))
       const own = { apiVersion: "V2", keyspace: { id: KEYSPACE_ID_DEFAULT, name: defaultKeyspace } } as const
-      const [name] = yield* keyspacesWithData(yield* connectPd, [address], own, followed)
+      const [name] = yield* passingGate(keyspacesWithData(yield* connectPd, [address], own, followed))
       return name && `${omittedKeyspace(name).text}, which has data`
     }).pipe(
       Effect.scoped,

@@ -2,7 +2,15 @@
 
 import type { Binding } from "@reefkv/rpc"
 import { idOfKeyspace, schedulerError } from "@reefkv/scheduler"
-import { encodeMemcomparable, keyspaceEnd, keyspacePrefix, keyspacepb, services } from "@reefkv/wire"
+import {
+  encodeMemcomparable,
+  KEYSPACE_ID_DEFAULT,
+  keyspaceEnd,
+  keyspacePrefix,
+  keyspacepb,
+  RESTORE_CALLER_ID,
+  services
+} from "@reefkv/wire"
 import { Effect } from "effect"
 import { type PdContext, pdUnary } from "./pdCall.ts"
 
@@ -40,7 +48,14 @@ export const keyspaceBindings = (pd: PdContext): ReadonlyArray<Binding> => {
           .pipe(Effect.timeout(SPLIT_MS_MAX), Effect.ignore, Effect.as({ keyspace }))
       : Effect.succeed({ keyspace })
   return [
-    pdUnary(pd, methods.LoadKeyspace, (request) => Effect.flatMap(keyspaces.byName(request.name), withRegions)),
+    pdUnary(pd, methods.LoadKeyspace, ({ header, name }) =>
+      Effect.flatMap(keyspaces.byName(name), (keyspace) =>
+        // A stopping node looks into every keyspace, and has no time to split the unused ones.
+        header?.callerId === RESTORE_CALLER_ID && idOfKeyspace(keyspace) !== KEYSPACE_ID_DEFAULT
+          ? Effect.succeed({ keyspace })
+          : withRegions(keyspace)
+      )
+    ),
     pdUnary(pd, methods.LoadKeyspaceByID, (request) =>
       Effect.flatMap(Effect.flatMap(idNamed(request.keyspace), keyspaces.byId), withRegions)
     ),
