@@ -1,9 +1,12 @@
 /** When a cluster with a backup serves. The model fails each story in which a write is acknowledged beside a closed archive. */
 import { expect, test } from "bun:test"
-import { clusterRefusalIn } from "@reefkv/wire"
-import { Effect } from "effect"
+import { makeStoreAdmission } from "@reefkv/server"
+import { backuppb, clusterRefusalIn } from "@reefkv/wire"
+import { Effect, Fiber } from "effect"
 import * as fc from "fast-check"
 import { ciOrHunt } from "../../../../scripts/sample.ts"
+import { WriteStop } from "../../../storage/src/runner/WriteStop.ts"
+import { ClusterStart } from "../../src/backup/ClusterStart.ts"
 import { makeCluster, onVirtualTime } from "./modelCluster.ts"
 
 const behind = { _tag: "BackupError", code: "behind-archive", message: "it is an older copy" }
@@ -86,6 +89,49 @@ test(
     const { leader, seen } = yield* makeCluster(3)
     expect(yield* leader().close()).toContain("can still take writes")
     expect([seen.closes, seen.refused, leader().whyWithheld()]).toEqual([0, 0, undefined])
+  })
+)
+
+test(
+  "a closing leader admits no store, and records no close beside one whose admission may be on its way",
+  onVirtualTime(function* () {
+    let answer = backuppb.NoteStopResponse.create()
+    const writer = { flush: Effect.undefined, recordClose: Effect.undefined }
+    const start = new ClusterStart({
+      ...{ archiveName: "archive", hold: undefined, save: Effect.void, saveServing: Effect.void, flushMsMax: 8_000 },
+      askStores: () => Effect.map(Effect.sleep(100), () => [answer]),
+      startWriter: Effect.succeed(writer),
+      attempt: () => Effect.never
+    })
+    yield* Effect.forkScoped(start.run())
+    yield* Effect.sleep(200)
+    answer = backuppb.NoteStopResponse.create({ isWithheld: true })
+    const closing = yield* Effect.forkScoped(start.close())
+    yield* Effect.sleep(50)
+    expect(start.whyWithheld()).toBeDefined()
+    expect(yield* Fiber.join(closing)).toContain("can still take writes")
+  })
+)
+
+test(
+  "a store ignores an admission from before its stop, and asks again only when that stop has ended",
+  onVirtualTime(function* () {
+    const gate = new WriteStop()
+    let questions = 0
+    const askToServe = Effect.suspend(() => {
+      questions++
+      return Effect.delay(Effect.undefined, 2_000)
+    })
+    const admission = yield* makeStoreAdmission(gate, askToServe)
+    yield* Effect.sleep(500)
+    const before = questions
+    gate.level = "all"
+    admission.withhold()
+    yield* Effect.sleep(5_000)
+    expect([gate.isWithheld, questions]).toEqual([true, before])
+    gate.level = "none"
+    yield* Effect.sleep(2_500)
+    expect(gate.isWithheld).toBe(false)
   })
 )
 
