@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { abandonRestore, backUp, embeddedEndpoint, makeMemoryArchive, restore, restoreAt } from "@reefkv/backup"
-import { Effect, Fiber, Latch, Stream } from "effect"
+import { Effect, Fiber, FiberSet, Latch, Option, Stream } from "effect"
 import { clientsOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { scratch } from "../salvage/support.ts"
 import { virtualStore } from "../virtualStore.ts"
@@ -118,7 +118,7 @@ test("a paused restore writes nothing after the restore of another backup has ta
   expect(await world.run(Effect.scoped(story))).toEqual({ b: "1" })
 })
 
-test("a write whose check of the fence outlasts the commit limit checks again, and commits", async () => {
+test("a write whose check of the fence outlasts the commit limit runs again with a longer one", async () => {
   await using world = await virtualStore()
   const story = Effect.gen(function* () {
     const target = yield* openStore()
@@ -126,8 +126,102 @@ test("a write whose check of the fence outlasts the commit limit checks again, a
     let checks = 0
     // The read keeps the store from choosing a commit timestamp from before the wait.
     const check = Effect.suspend(() => Effect.delay(++checks === 1 ? target.all : Effect.void, 3_000))
-    yield* target.endpoint.data.kinds[0].writeIf([item], check)
+    let spanMs = 2_000
+    const span = { ms: Effect.sync(() => spanMs), onFailed: (_, takenMs: number) => (spanMs = 2 * takenMs) }
+    yield* target.endpoint.data.kinds[0].writeIf([item], check, span)
     return { checks, rows: yield* target.all }
   })
   expect(await world.run(Effect.scoped(story))).toEqual({ checks: 2, rows: { a: "1" } })
 })
+
+/** An endpoint of the target whose requests take this long to reach the scheduler and the store. `beforeSend` can hold a request for longer. */
+const distant = Effect.fnUntraced(function* (
+  { embedded },
+  schedulerMs: number,
+  storeMs: number,
+  beforeSend = (_) => Effect.void
+) {
+  const [part] = embedded.parts
+  const fork = yield* FiberSet.makeRuntime()
+  const connection = part.stores.connected(part.storeId)
+  const own = connection.lane()
+  const lane = {
+    features: own.features,
+    withdraw: (ticket) => own.withdraw(ticket),
+    send: (ticket) => void fork(Effect.map(Effect.delay(beforeSend(ticket.request), storeMs), () => own.send(ticket)))
+  }
+  const late =
+    (call) =>
+    (...values) =>
+      Effect.flatMap(Effect.sleep(schedulerMs), () => call(...values))
+  const pd = { ...part.pd, timestamp: late(part.pd.timestamp), updateBackupState: late(part.pd.updateBackupState) }
+  const stores = { ...part.stores, connected: () => ({ ...connection, lane: () => lane }) }
+  const parts = [{ ...part, pd, stores }]
+  return yield* embeddedEndpoint(yield* clientsOf(parts, {}), { ...embedded, parts })
+})
+
+const rowsOf = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`key${i}`, "1"]))
+
+const backUpRows = Effect.fnUntraced(function* (folder: string, rows: Record<string, string>) {
+  const options = { folder, jobs: 1, progressOf: () => ({ show() {}, end() {} }) }
+  const source = yield* openStore()
+  yield* source.write(rows)
+  yield* backUp(Effect.succeed(source.endpoint), { ...options, keepHours: 0 })
+  return options
+})
+
+test.each([
+  [3_000, 3_000, 1],
+  [3_600, 3_600, 1],
+  [3_000, 3_000, 300],
+  [4_500, 0, 300],
+  [0, 8_000, 300]
+])(
+  "a restore works if the scheduler takes %d ms and the store %d ms (rows: %d)",
+  async (schedulerMs, storeMs, count) => {
+    using files = scratch()
+    await using world = await virtualStore()
+    const story = Effect.gen(function* () {
+      const options = yield* backUpRows(join(files.root, "backup"), rowsOf(count))
+      const target = yield* openStore()
+      yield* Effect.scoped(restore(distant(target, schedulerMs, storeMs), options))
+      expect(yield* target.all).toEqual(rowsOf(count))
+      expect((yield* target.endpoint.records.list("restore")).map(({ name }) => name)).toEqual(["restorer"])
+    })
+    await world.run(Effect.scoped(story))
+  }
+)
+
+test.each(["abandoned", "abandoned twice", "replaced", "replaced twice"])(
+  "a slow restore whose commit limit has grown writes nothing more after it was %s",
+  async (how) => {
+    using files = scratch()
+    await using world = await virtualStore()
+    const story = Effect.gen(function* () {
+      const slow = yield* backUpRows(join(files.root, "a"), { a: "1" })
+      const other = yield* backUpRows(join(files.root, "b"), { b: "1" })
+      const target = yield* openStore()
+      const [isPaused, awake] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const spans = target.endpoint.records.list("restore-span/")
+      const beforeSend = Effect.fnUntraced(function* (request) {
+        if (request.case !== "prewrite" || (yield* spans).length === 0) return
+        yield* Effect.andThen(isPaused.open, awake.await)
+      })
+      const endpoint = yield* distant(target, 3_000, 0, beforeSend)
+      const fiber = yield* Effect.forkScoped(Effect.scoped(restore(Effect.succeed(endpoint), slow)))
+      yield* isPaused.await
+      const isReplaced = how.startsWith("replaced")
+      const takeOver = Effect.scoped(
+        isReplaced ? restore(Effect.succeed(target.endpoint), other) : abandonRestore(target.endpoint)
+      )
+      if (how.endsWith("twice")) expect(yield* Effect.timeoutOption(takeOver, 1_000)).toEqual(Option.none())
+      yield* takeOver
+      const rows = isReplaced ? { b: "1" } : {}
+      expect(yield* target.all).toEqual(rows)
+      yield* awake.open
+      expect((yield* Effect.flip(Fiber.join(fiber))).message).toContain("has taken over")
+      expect([yield* target.all, yield* spans]).toEqual([rows, []])
+    })
+    await world.run(Effect.scoped(story))
+  }
+)

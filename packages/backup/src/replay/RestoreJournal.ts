@@ -13,7 +13,7 @@
  * it too (storage's fencingRestores.ts). Where stores cannot, only the operator can know that A has ended.
  *
  * A late transaction of A conflicts with B's write of the same key. If B may not write that key, because it gives the
- * restore up or has another backup, B first waits until A's commit limit has passed (`awaitLateCommits`).
+ * restore up or has another backup, B first waits until A's commit limit has passed (commitSpans.ts).
  */
 
 import { KvError, restoreLeaseMs } from "@reefkv/client"
@@ -23,8 +23,9 @@ import { firstKeyOf, refuseUnlessEmpty } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
-import { checkedSpan } from "../endpoint/clusterData.ts"
+import type { CommitSpan } from "../endpoint/clusterData.ts"
 import { restoreMarkName } from "../endpoint/restoreMark.ts"
+import { openCommitSpans } from "./commitSpans.ts"
 
 /**
  * Returns the names of the restore's records. The fence's name begins with the journal's name, so that one prefix
@@ -159,6 +160,7 @@ export interface OpenJournal {
   readonly update: (changes: RecordChanges) => Effect.Effect<void, KvError>
   /** The `request_source` for raw writes, if the stores check it. */
   readonly source?: string | undefined
+  readonly span: CommitSpan
   /** True once `checkFence` has found that another attempt has taken the restore over. */
   readonly isTakenOver: () => boolean
   readonly remove: Effect.Effect<void, KvError>
@@ -201,29 +203,25 @@ const takeFence = Effect.fnUntraced(function* (
   const update = (more: RecordChanges) => Effect.andThen(records.update({ onlyIf: fence, ...more }), checkFence)
   yield* update({ ...changes, put: [fence, ...(changes.put ?? [])], onlyIf: { name: fenceName, text: found.fence } })
   if (mayBeOverwritten && found.isFenced) yield* Effect.sleep(restoreFenceMs * leaseMargin)
+  const { recordNames, ...spans } = yield* openCommitSpans(endpoint, update)
   // Change the fence too, so that a delayed request of this attempt cannot recreate the journal.
   const end = (remove: ReadonlyArray<string>) =>
     Effect.andThen(
-      records.update({ onlyIf: fence, remove, put: [{ ...fence, text: `${fence.text} done` }] }),
+      Effect.suspend(() =>
+        records.update({
+          onlyIf: fence,
+          remove: [...remove, ...recordNames()],
+          put: [{ ...fence, text: `${fence.text} done` }]
+        })
+      ),
       Effect.flatMap(records.get(fenceName), (text) => (text === `${fence.text} done` ? Effect.void : checkFence))
     )
   const source = isFenced ? fenceSource(fenceName, fence.text) : undefined
-  return { checkFence, isFenced, isTakenOver: () => isTakenOver, source, update, end }
+  return { checkFence, isFenced, isTakenOver: () => isTakenOver, source, update, end, ...spans }
 })
 
 /** The margin is for requests that are on their way, and for clocks that run at different rates. */
 const leaseMargin = 1.1
-
-const timestampPollMs = 100
-
-/**
- * Waits until no transaction of a replaced attempt can commit above the current timestamp. Any later read then sees
- * such a commit, or prevents it. Call it after `takeFence`.
- */
-const awaitLateCommits = Effect.fnUntraced(function* ({ data }: BackupEndpoint) {
-  const limitTs = (yield* data.timestamp) + checkedSpan
-  while ((yield* data.timestamp) <= limitTs) yield* Effect.sleep(timestampPollMs)
-})
 
 const isOfSameBackup = (one: Journal, other: Journal): boolean =>
   one.log === other.log && one.manual?.sha256 === other.manual?.sha256
@@ -260,7 +258,7 @@ export const openJournal = Effect.fnUntraced(function* (
   const { followsName, journalName } = namesOf(endpoint)
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   const follows = first.follows ? [{ name: followsName, text: "true" }] : []
-  const { end, isFenced, update, ...fence } = yield* takeFence(
+  const { awaitLateCommits, end, hasGrown, isFenced, update, ...fence } = yield* takeFence(
     endpoint,
     found,
     hasRawKeys || replacesRawKeys,
@@ -270,7 +268,8 @@ export const openJournal = Effect.fnUntraced(function* (
     })
   )
   const replacesOther = found.from !== undefined && !(found.journal && isOfSameBackup(found.journal, given))
-  if (replacesOther && endpoint.loader === undefined) yield* awaitLateCommits(endpoint)
+  // A long span may belong to another backup's restore, if the attempt that replaced it was killed during this wait.
+  if ((replacesOther || hasGrown) && endpoint.loader === undefined) yield* awaitLateCommits
   const remove = end([journalName, ...follows.map(({ name }) => name)])
   const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
   if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {
@@ -298,9 +297,14 @@ export const openJournal = Effect.fnUntraced(function* (
 /** Takes over an unfinished restore to give it up. The mark stays, but without any progress that a restore could resume. */
 export const openAbandoned = Effect.fnUntraced(function* (endpoint: BackupEndpoint, found: FoundJournal, from: string) {
   const { followsName, journalName } = namesOf(endpoint)
-  const { checkFence, end, source, update } = yield* takeFence(endpoint, found, true, (isFenced) => ({
-    put: [{ name: journalName, text: JSON.stringify({ from, isFenced }) }]
-  }))
-  yield* awaitLateCommits(endpoint)
-  return { checkFence, source, update, remove: end([journalName, followsName]) }
+  const { awaitLateCommits, checkFence, end, source, span, update } = yield* takeFence(
+    endpoint,
+    found,
+    true,
+    (isFenced) => ({
+      put: [{ name: journalName, text: JSON.stringify({ from, isFenced }) }]
+    })
+  )
+  yield* awaitLateCommits
+  return { checkFence, source, span, update, remove: end([journalName, followsName]) }
 })

@@ -11,11 +11,11 @@ import { type Journal, type OpenJournal, withPosition } from "./RestoreJournal.t
 
 export const withFence = <K extends DataKind>(
   kind: KindData<K>,
-  { checkFence, source }: Pick<OpenJournal, "checkFence" | "source">
+  { checkFence, source, span }: Pick<OpenJournal, "checkFence" | "source" | "span">
 ): KindData<K> => ({
   ...kind,
   write: (items) =>
-    kind.writeIf?.(items, checkFence) ??
+    kind.writeIf?.(items, checkFence, span) ??
     // Check again after a refusal by a store, so that the restore learns that it was taken over.
     Effect.tapError(Effect.andThen(checkFence, kind.write(items, undefined, source)), (error) =>
       error.reason === "refused" ? checkFence : Effect.void
