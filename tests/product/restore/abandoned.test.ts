@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { abandonRestore, backUp, embeddedEndpoint, makeMemoryArchive, restore, restoreAt } from "@reefkv/backup"
+import { composeTimestamp } from "@reefkv/wire"
 import { Effect, Fiber, FiberSet, Latch, Option, Stream } from "effect"
 import { clientsOf } from "../../../packages/embedded/src/inProcess/StorePart.ts"
 import { scratch } from "../salvage/support.ts"
@@ -203,19 +204,25 @@ test.each(["abandoned", "abandoned twice", "replaced", "replaced twice"])(
       const target = yield* openStore()
       const [isPaused, awake] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
       const spans = target.endpoint.records.list("restore-span/")
+      let limitTs = 0n
       const beforeSend = Effect.fnUntraced(function* (request) {
-        if (request.case !== "prewrite" || (yield* spans).length === 0) return
+        if (request.case !== "prewrite") return
+        // The read makes the first prewrite miss its limit.
+        if ((yield* spans).length === 0) return yield* Effect.delay(target.all, 6_000)
+        limitTs ||= request.value.maxCommitTs
         yield* Effect.andThen(isPaused.open, awake.await)
       })
-      const endpoint = yield* distant(target, 3_000, 0, beforeSend)
+      const endpoint = yield* distant(target, 0, 0, beforeSend)
       const fiber = yield* Effect.forkScoped(Effect.scoped(restore(Effect.succeed(endpoint), slow)))
       yield* isPaused.await
+      expect(limitTs).toBeGreaterThan((yield* target.endpoint.data.timestamp) + composeTimestamp(10_000, 0))
       const isReplaced = how.startsWith("replaced")
       const takeOver = Effect.scoped(
         isReplaced ? restore(Effect.succeed(target.endpoint), other) : abandonRestore(target.endpoint)
       )
       if (how.endsWith("twice")) expect(yield* Effect.timeoutOption(takeOver, 1_000)).toEqual(Option.none())
       yield* takeOver
+      expect(yield* target.endpoint.data.timestamp).toBeGreaterThan(limitTs)
       const rows = isReplaced ? { b: "1" } : {}
       expect(yield* target.all).toEqual(rows)
       yield* awake.open
