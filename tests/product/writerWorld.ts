@@ -75,10 +75,10 @@ export const splitAt = Effect.fnUntraced(function* ({ embedded }, key) {
   yield* Effect.sleep(1_000)
 })
 
-export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 * dayMs) =>
+export const startWriter = ({ endpoint }: Store, archive: Archive, keepMs = 30 * dayMs, options = {}) =>
   Effect.suspend(() => {
     const events: Array<{ type: string; message: string }> = []
-    const writer = runWriter(endpoint, archive, { keepMs, onEvent: (event) => events.push(event) })
+    const writer = runWriter(endpoint, archive, { ...options, keepMs, onEvent: (event) => events.push(event) })
     return closable(Effect.map(writer, (started) => ({ ...started, events })))
   })
 

@@ -63,7 +63,13 @@ export { awaitDurable, checkDurableArchive, checkDurableOwner } from "./service/
 export { type BackupNotice, flushMsMax, type KeptBackup, keepBackup } from "./service/keepBackup.ts"
 export { keepDirectoryBackup } from "./service/keepDirectoryBackup.ts"
 export { checkNewDirectory } from "./service/newDatabase.ts"
-export { checkPlainOpen, forgetRefusedStart, recheckPlainOpen } from "./service/plainOpen.ts"
+export {
+  checkPlainOpen,
+  firstObjectIsLate,
+  firstObjectMsMax,
+  forgetRefusedStart,
+  recheckPlainOpen
+} from "./service/plainOpen.ts"
 export { ReportSaver } from "./service/ReportSaver.ts"
 export { forgetReport, readReports } from "./service/reportFiles.ts"
 export { restoreMessages } from "./service/restoreMessages.ts"

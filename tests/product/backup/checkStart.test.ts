@@ -2,7 +2,17 @@
 import { expect, test } from "bun:test"
 import { checkStart, logName, makeMemoryArchive, readTimeline, restoreAt, runWriter } from "@reefkv/backup"
 import { Clock, Effect, Fiber, Latch, Stream } from "effect"
-import { dayMs, gated, inWorld, keysAt, openStore, type Store, startWriter, viewOf } from "../writerWorld.ts"
+import {
+  closeArchive,
+  dayMs,
+  gated,
+  inWorld,
+  keysAt,
+  openStore,
+  type Store,
+  startWriter,
+  viewOf
+} from "../writerWorld.ts"
 
 const timeoutMs = 120_000
 
@@ -129,7 +139,7 @@ test(
 )
 
 test(
-  "a first base that is not complete keeps other databases out, until it is abandoned",
+  "a first base that is not complete keeps other databases out, until its writer has closed",
   inWorld(function* ({ archive, skip, store }) {
     const writer = yield* startWriter(
       store,
@@ -140,8 +150,9 @@ test(
     yield* Effect.sleep(1_000)
     yield* writer.close
     const starts = Effect.forEach([store, empty, seeded], ({ endpoint }) => startOf(endpoint, archive))
-    expect(yield* starts).toEqual(["current", "behind-archive", "behind-archive"])
     yield* skip(2 * 3_600_000)
+    expect(yield* starts).toEqual(["current", "behind-archive", "behind-archive"])
+    yield* closeArchive(archive)
     expect(yield* starts).toEqual(["current", "current", "current"])
   }),
   timeoutMs

@@ -15,20 +15,24 @@ import {
   viewOf
 } from "../writerWorld.ts"
 
-const stuckAt = Effect.fnUntraced(function* ({ archive, store }, file: string) {
+/** Makes a writer mark its log objects as those of a container with data. */
+const asHolder = { tenure: { holderFor: () => ({ rank: "1", turn: 1 }), isObjectDue: () => false, onObject() {} } }
+const files = ["plan.json", ".txn", "manifest.json"]
+
+const stuckAt = Effect.fnUntraced(function* ({ archive, store }, file: string, options = {}) {
   const slow = gated(viewOf(archive), (name) => name.endsWith(file))
   yield* store.write({ a: "1" })
-  const writer = yield* startWriter(store, slow)
+  const writer = yield* startWriter(store, slow, undefined, options)
   yield* until("the base", () => slow.waiting.length > 0)
   return { ...writer, ...slow }
 })
 
 test(
-  "a new database waits for the first base of a living writer, and restores it after its close",
+  "a new database waits for the first base of a living holder, and restores it after its close",
   inWorld(function* (world) {
-    const { flush, latch } = yield* stuckAt(world, "manifest.json")
+    const { flush, latch } = yield* stuckAt(world, "manifest.json", asHolder)
     const next = yield* openStore()
-    const restore = yield* Effect.forkChild(restoreIfEmpty(next.endpoint, world.archive))
+    const restore = yield* Effect.forkChild(restoreIfEmpty({ ...next.endpoint, noun: "cluster" }, world.archive))
     yield* Effect.andThen(Effect.sleep(5_000), latch.open)
     expect(yield* Effect.flip(Fiber.join(restore))).toMatchObject({ code: "archive-in-use" })
     yield* Effect.andThen(flush, closeArchive(world.archive))
@@ -54,10 +58,34 @@ test.each(["a plain backup", "restoreIfEmpty"])(
     })()
 )
 
-test.each(["plan.json", ".txn", "manifest.json"])("a new database takes an archive abandoned before %s", (file) =>
+test.each(files)("silence before %s does not displace a plain writer, which then continues its archive", (file) =>
+  inWorld(function* (world) {
+    const { archive, skip, store } = world
+    yield* (yield* stuckAt(world, file)).close
+    const remains = namesIn(archive, "")
+    yield* skip(30 * 24 * 3_600_000)
+    const [empty, seeded] = [yield* openStore(), yield* openStore()]
+    yield* seeded.write({ seed: "1" })
+    for (const noun of ["database", "cluster"]) {
+      const restore = restoreIfEmpty({ ...empty.endpoint, noun }, archive)
+      expect(yield* Effect.flip(restore)).toMatchObject({ code: "archive-in-use" })
+    }
+    for (const newcomer of [empty, seeded]) {
+      const { code, message } = yield* Effect.flip(checkStart(newcomer.endpoint, archive))
+      expect([code, message.includes("a start after")]).toEqual(["behind-archive", false])
+      expect(yield* problemOf(yield* startWriter(newcomer, archive))).toContain("another database")
+    }
+    expect(namesIn(archive, "")).toEqual(remains)
+    expect(yield* checkStart(store.endpoint, archive)).toBe("current")
+    yield* (yield* startWriter(store, archive)).flush
+    expect(yield* keysAt(archive)).toEqual({ a: "1" })
+  })()
+)
+
+test.each(files)("a new database takes an archive that a holder has abandoned before %s", (file) =>
   inWorld(function* (world) {
     const { archive, skip } = world
-    yield* (yield* stuckAt(world, file)).close
+    yield* (yield* stuckAt(world, file, asHolder)).close
     const remains = namesIn(archive, "")
     const next = yield* openStore()
     if (file !== "plan.json") {

@@ -261,12 +261,12 @@ test(
 )
 
 test(
-  "a container starts and writes after a writer that cannot hand over was killed before its first base",
+  "a container starts and writes after a writer that cannot hand over has closed before its first base",
   inWorld(function* ({ archive, store }) {
     const slow = gated(viewOf(archive), (name) => name.startsWith("base/"))
-    const killed = yield* startWriter(store, slow)
+    const plain = yield* startWriter(store, slow)
     yield* until("the base", () => slow.waiting.length > 0)
-    yield* killed.close
+    yield* Effect.andThen(plain.close, closeArchive(archive))
     const next = yield* start(archive)
     yield* Effect.andThen(next.write({ a: "1" }), next.stop)
     expect(next.warnings).toEqual([expect.stringContaining("has not completed its first base")])

@@ -31,7 +31,8 @@ export const hasCloseRecord = (archive: Archive, last: LogHead) =>
 
 /**
  * Records that the database which created `last` has closed. Call it only when that database acknowledges no more
- * writes, and its last flush has succeeded. It is safe to repeat, and replaces a record that cannot be read.
+ * writes, and either its last flush has succeeded or the archive has no base. It is safe to repeat, and replaces a
+ * record that cannot be read.
  */
 export const recordClose = Effect.fnUntraced(function* (archive: Archive, last: LogHead) {
   const create = createOrRecognize(archive, nameOf(last), new Uint8Array())

@@ -1,17 +1,16 @@
 /**
- * Decides when an archive without a complete base backup counts as *abandoned*. Such an archive can restore nothing. If
- * its writer has died, another database must be able to take it over, or no container would ever start again.
+ * Decides when an archive without a complete base backup counts as *abandoned*. Such an archive can restore nothing,
+ * so any database may begin a new backup in it.
  *
- * The writer of a cluster cannot be asked whether it is alive, and one file of its base can take many
- * minutes. The archive therefore counts as abandoned only long after its last sign of activity, or once a user has
- * declared its writer dead.
+ * A close record abandons it at once. Silence does so only if the writer is a holder, which has promised to stop
+ * (states.ts). One file of a base can take many minutes, so that silence must last long.
  */
 
 import { Effect, Stream } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { dateOf } from "../log/calendar.ts"
-import { basesPrefix, type Timeline } from "../log/Timeline.ts"
+import { basesPrefix, type Timeline, timeText } from "../log/Timeline.ts"
 import { hasCloseRecord } from "./closeRecord.ts"
 
 /**
@@ -26,9 +25,10 @@ const afterPlanMs = 3_600_000
  */
 const bytesPerMsMin = 1_000
 
-/** The time from which an archive without bases counts as abandoned, in Unix milliseconds. */
+/** The time from which an archive without bases counts as abandoned, in Unix milliseconds. It can be infinite. */
 export const findAbandonedAtMs = Effect.fnUntraced(function* (archive: Archive, { last }: Timeline) {
   if (yield* withArchiveRetries(hasCloseRecord(archive, last))) return 0
+  if (last.holder === undefined) return Number.POSITIVE_INFINITY
   const loggedMs = dateOf(last, last.to)
   let begunMs: number | undefined
   let bytes = 0
@@ -41,3 +41,9 @@ export const findAbandonedAtMs = Effect.fnUntraced(function* (archive: Archive, 
   if (begunMs === undefined) return loggedMs + beforePlanMs
   return Math.max(loggedMs, begunMs + Math.ceil(bytes / bytesPerMsMin)) + afterPlanMs
 })
+
+/** Returns the sentence of a refusal that tells when waiting ends it, or nothing if it does not. */
+export const waitingAdvice = (abandonedAtMs: number, outcome: string): string =>
+  Number.isFinite(abandonedAtMs)
+    ? `If that database writes nothing more, a start after ${timeText(abandonedAtMs)} ${outcome}. `
+    : ""

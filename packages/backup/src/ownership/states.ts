@@ -9,7 +9,7 @@
  * A state is only a reason to refuse. Of the databases that it admits, the one that creates the next log object wins.
  */
 import { ARCHIVE_IN_USE } from "@reefkv/wire"
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { withArchiveRetries } from "../base/BaseError.ts"
 import { BackupError } from "../common/BackupError.ts"
@@ -17,10 +17,9 @@ import { dateOf } from "../log/calendar.ts"
 import type { LogHead } from "../log/LogObject.ts"
 import { readTimeline, type Timeline, timeText } from "../log/Timeline.ts"
 import { hasCloseRecord } from "./closeRecord.ts"
-import { findAbandonedAtMs } from "./firstBase.ts"
 
 export type ArchiveState =
-  /** The archive has no log, or its writer has abandoned it before the first base. */
+  /** The archive has no log. */
   | "empty"
   /** The last writer is a holder, and may be running. */
   | "held"
@@ -55,9 +54,7 @@ export const readState = Effect.fnUntraced(function* (archive: Archive, timeline
   if (timeline === undefined) return is("empty")
   const logged = loggedState(timeline.last)
   if (logged === "released") return logged
-  if (yield* hasCloseRecord(archive, timeline.last)) return is("closed")
-  if (logged === "held" || timeline.bases.length > 0) return logged
-  return (yield* Clock.currentTimeMillis) >= (yield* findAbandonedAtMs(archive, timeline)) ? is("empty") : logged
+  return (yield* hasCloseRecord(archive, timeline.last)) ? is("closed") : logged
 })
 
 /** True if the newcomer may not replace the writer of `timeline.last`. It sends a request only if that is in doubt. */

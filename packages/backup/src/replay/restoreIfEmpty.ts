@@ -7,9 +7,8 @@ import { tellingSilence } from "../archive/silence.ts"
 import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
-import { timeText } from "../log/Timeline.ts"
-import { beforePlanMs, findAbandonedAtMs } from "../ownership/firstBase.ts"
-import { declareDeadAdvice } from "../ownership/states.ts"
+import { beforePlanMs, findAbandonedAtMs, waitingAdvice } from "../ownership/firstBase.ts"
+import { checkNewcomer, declareDeadAdvice } from "../ownership/states.ts"
 import { hasMarks } from "../writer/marks.ts"
 import { findLog, isManualBackup, newSource, requireLog, resumedSource } from "./chooseSource.ts"
 import type { Restored } from "./Restored.ts"
@@ -49,9 +48,11 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive,
       onProgress?.(waiting(`nothing can be restored, because ${cause}. This database starts empty`))
       return undefined
     }
+    // Only a holder's base is worth waiting for. Any other writer keeps the archive afterwards too.
+    yield* checkNewcomer(archive, log.timeline, "container")
     if (waitedMs > beforePlanMs) {
       return yield* new BackupError({
-        message: `${archive.name} cannot be restored, because ${cause}. Let that database complete it. If it writes nothing more, a start after ${timeText(abandonedAtMs)} begins with an empty database. ${declareDeadAdvice(archive, log.timeline.last)}`
+        message: `${archive.name} cannot be restored, because ${cause}. Let that database complete it. ${waitingAdvice(abandonedAtMs, "begins with an empty database")}${declareDeadAdvice(archive, log.timeline.last)}`
       })
     }
     onProgress?.(waiting(cause))

@@ -6,26 +6,33 @@
 import { hasDatabase, hasStage } from "@reefkv/embedded/tools"
 import { Clock, Effect, Result } from "effect"
 import type { Archive } from "../archive/Archive.ts"
+import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
 import type { LogHead } from "../log/LogObject.ts"
-import { timeText } from "../log/Timeline.ts"
-import { findAbandonedAtMs } from "../ownership/firstBase.ts"
+import { findAbandonedAtMs, waitingAdvice } from "../ownership/firstBase.ts"
 import { declareDeadAdvice, shellWord } from "../ownership/states.ts"
 import { findLog, isManualBackup } from "../replay/chooseSource.ts"
 import { isNew } from "../replay/restoreIfEmpty.ts"
+import { onlyClaims } from "../writer/marks.ts"
 
 const repeatsMax = 2
 
 /** The words by which a refusal of a start is recognized in a status report. */
 export const refusalText = "does not start, because"
 
+/** True if the database has no keys, and no writer of it has ever joined an archive. */
+export const isUnused = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
+  if ((yield* onlyClaims(endpoint)) === undefined || (yield* readRestoreMark(endpoint)) !== undefined) return false
+  return (yield* firstKeyOf(endpoint)) === undefined
+})
+
 /** Refuses a database beside a log that has no base yet, and whose writer may still complete it. */
 export const besideFirstBase = (archive: Archive, noun: BackupEndpoint["noun"], last: LogHead, abandonedAtMs: number) =>
   new BackupError({
     code: "behind-archive",
-    message: `this ${noun} ${refusalText} another database has begun a backup in ${archive.name}, which cannot be restored yet. Name a new archive. If that database writes nothing more, a start after ${timeText(abandonedAtMs)} replaces its backup. ${declareDeadAdvice(archive, last)}`
+    message: `this ${noun} ${refusalText} another database has begun a backup in ${archive.name}, which cannot be restored yet. Name a new archive. ${waitingAdvice(abandonedAtMs, "replaces its backup")}${declareDeadAdvice(archive, last)}`
   })
 
 /** Refuses a database beside a backup that no database can continue. A restore would not end this refusal. */

@@ -10,10 +10,20 @@ import { answerDeadline } from "../endpoint/schedulerCalls.ts"
 import { idOf, readMarks } from "../writer/marks.ts"
 import { recordServing, refusedName } from "../writer/servedMark.ts"
 import { behind, checkStart } from "./checkStart.ts"
+import { isUnused } from "./newDatabase.ts"
 import { forgetReport, readReports, writerRefusals } from "./reportFiles.ts"
 
 const repeatsMax = 2
 const ownerMsMax = 1_000
+/** How long an unused database waits for its first log object. The test of a new S3 server comes before that upload. */
+export const firstObjectMsMax = 30_000
+const ordinary = { isInHandovers: false, isUnused: false }
+
+export const firstObjectIsLate = ({ name }: Archive): BackupError =>
+  new BackupError({
+    reason: "unavailable",
+    message: `a new database opens only when its archive is known to be its own, but its first upload to ${name} has not finished within ${firstObjectMsMax / 1_000} s. Check the connection to the archive, and try again`
+  })
 
 /** Returns the writer's report if another `open` of the directory serves with this archive, and so has passed the check. */
 const askServingOwner = (embedded: EmbeddedStore, archive: Archive): Effect.Effect<BackupReport | undefined> =>
@@ -43,8 +53,8 @@ const recordRefusal = ({ records }: BackupEndpoint, archive: Archive) =>
   Effect.ignore(records.set(refusedName, idOf(archive)))
 
 /**
- * Fails if the database must not serve, and returns true if it takes part in handovers. A damaged database opens, and
- * its writer reports the damage.
+ * Fails if the database must not serve. A damaged database opens, and its writer reports the damage. An unused database
+ * must then wait for its first log object, because another one may have found the same archive empty.
  */
 export const checkPlainOpen = Effect.fnUntraced(
   function* (endpoint: BackupEndpoint, archive: Archive, embedded: EmbeddedStore, directory: string | undefined) {
@@ -54,46 +64,50 @@ export const checkPlainOpen = Effect.fnUntraced(
     if (ofOwner !== undefined) {
       // An owner of release 0.14 has written no record, and may close before this start ends.
       if (writerRefusals.test(ofOwner.problem ?? "")) yield* recordServing(endpoint, archive)
-      return false
+      return ordinary
     }
-    const needsAnswer = (yield* endpoint.records.get(refusedName)) === idOf(archive)
+    const wasRefused = (yield* endpoint.records.get(refusedName)) === idOf(archive)
+    const hasNothing = yield* isUnused(endpoint)
+    const needsAnswer = wasRefused || hasNothing
     const start = yield* checkStart(endpoint, archive, yield* savedReports(directory), { needsAnswer }).pipe(
       Effect.catchTag("BackupError", (error) => {
         if (error.code === "behind-archive") return Effect.andThen(recordRefusal(endpoint, archive), Effect.fail(error))
         const cause = `its last start was refused, and the archive cannot be checked again: ${error.message}`
-        return Effect.fail(needsAnswer ? behind({ archive, endpoint }, cause) : error)
+        return Effect.fail(wasRefused ? behind({ archive, endpoint }, cause) : error)
       })
     )
-    if (needsAnswer) yield* endpoint.records.set(refusedName, undefined)
+    if (wasRefused) yield* endpoint.records.set(refusedName, undefined)
     if (start === "unconfirmed") yield* recordServing(endpoint, archive)
-    return isInHandovers
+    return { isInHandovers, isUnused: hasNothing }
   },
   // Retry, because the owner of a shared directory may be exiting, and another process then answers.
   Effect.retry({ while: (error) => error._tag === "KvError" && error.code !== "damaged", times: repeatsMax }),
   Effect.catchIf(
     (error) => error._tag === "KvError" && error.code === "damaged",
-    () => Effect.succeed(false)
+    () => Effect.succeed(ordinary)
   )
 )
 
 /**
  * Repeats the check after the writer has failed to create its first log object. Of two databases that have passed the
  * check at the same time, only one can create that object. The reports are ignored, because they are this start's.
+ * Without `msMax`, the check needs the archive's answer.
  */
 export const recheckPlainOpen = Effect.fnUntraced(function* (
   endpoint: BackupEndpoint,
   archive: Archive,
   embedded: EmbeddedStore,
-  msMax: number
+  msMax: number | undefined
 ) {
+  const needsAnswer = msMax === undefined
   const ownCheck = Effect.flatMap(askServingOwner(embedded, archive), (ofOwner) =>
-    ofOwner === undefined ? checkStart(endpoint, archive) : Effect.succeed("current" as const)
+    ofOwner === undefined ? checkStart(endpoint, archive, [], { needsAnswer }) : Effect.succeed("current" as const)
   )
-  const check = Effect.timeoutOption(ownCheck, msMax)
+  const check = needsAnswer ? Effect.asSome(ownCheck) : Effect.timeoutOption(ownCheck, msMax)
   // Any other failure is the writer's to report.
   const start = yield* Effect.catchIf(
     check,
-    ({ code }) => code !== "behind-archive",
+    ({ _tag, code }) => code !== "behind-archive" && !(needsAnswer && _tag === "BackupError"),
     () => Effect.succeedNone
   )
   if (Option.contains(start, "unconfirmed")) yield* recordServing(endpoint, archive)

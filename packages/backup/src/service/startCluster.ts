@@ -9,7 +9,6 @@ import type { KvError } from "@reefkv/client"
 import type { BackupReport } from "@reefkv/wire"
 import { Clock, Effect, Exit, Option, Scope } from "effect"
 import type { Archive } from "../archive/Archive.ts"
-import { firstKeyOf } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
@@ -20,6 +19,7 @@ import { onlyClaims, readMarks } from "../writer/marks.ts"
 import { recordServing } from "../writer/servedMark.ts"
 import { checkStart, startWaitMsMax } from "./checkStart.ts"
 import type { KeptBackup } from "./keepBackup.ts"
+import { isUnused } from "./newDatabase.ts"
 
 export interface ClusterStartOptions {
   readonly archive: Archive
@@ -47,12 +47,6 @@ const unfinished = (from: string) =>
     code: "half-restored",
     message: `its restore from ${from} is not finished. It serves when \`reefkv ctl restore\` has finished that restore`
   })
-
-/** True if the cluster has no keys, and no writer of it has ever joined an archive. */
-const isUnused = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
-  if ((yield* onlyClaims(endpoint)) === undefined || (yield* readRestoreMark(endpoint)) !== undefined) return false
-  return (yield* firstKeyOf(endpoint)) === undefined
-})
 
 /** Makes an unused cluster new again, after it has lost the race for an empty archive. */
 const dropLostClaims = Effect.fnUntraced(function* (endpoint: BackupEndpoint, archive: Archive) {

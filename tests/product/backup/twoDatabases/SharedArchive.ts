@@ -10,6 +10,8 @@ export type Outage = "failing" | "silent"
 export class Connection {
   readonly archive
   firstRequestMs: number | undefined
+  /** How long the upload of the object with this name is under way before it reaches the archive. */
+  uploadMs = (_name: string): number => 0
   private readonly answers = Latch.makeUnsafe(true)
 
   constructor(name: string, objects: Map<string, Uint8Array>, onLogObject: () => void) {
@@ -29,7 +31,11 @@ export class Connection {
       })
     this.archive = {
       ...direct,
-      create: (key, content) => send(direct.create(key, content)),
+      create: (key, content) =>
+        Effect.suspend(() => {
+          const [delayMs, upload] = [this.uploadMs(key), send(direct.create(key, content))]
+          return delayMs === 0 ? upload : Effect.delay(upload, delayMs)
+        }),
       read: (key) => send(direct.read(key)),
       delete: (key) => send(direct.delete(key)),
       list: (prefix, options) => Stream.unwrap(send(Effect.sync(() => direct.list(prefix, options))))
