@@ -90,6 +90,8 @@ test(
   })
 )
 
+const isRestoreMark = ({ text }) => decodeRestored(text) !== undefined
+
 const uncounted = {
   *"a restore through an endpoint that cannot count"(archive, copy) {
     yield* restoreAt(archive, { ...copy.endpoint, isOnlyWriter: undefined })
@@ -99,14 +101,17 @@ const uncounted = {
   },
   *"a resumed restore"(archive, copy) {
     const target = copy.endpoint
-    const records = { ...target.records, set: () => Effect.fail("crash") }
+    const update = (changes) =>
+      changes.put?.some(isRestoreMark) ? Effect.fail("crash") : target.records.update(changes)
+    const records = { ...target.records, update }
     expect(yield* Effect.flip(restoreAt(archive, { ...target, records }))).toBe("crash")
     yield* restoreAt(archive, target)
   },
   *"a restore by 0.10"(archive, copy) {
     const target = copy.endpoint
-    const set = (name, text) => target.records.set(name, text.replace('"mayHaveOtherWrites":false,', ""))
-    yield* restoreAt(archive, { ...target, records: { ...target.records, set } })
+    const asOf010 = ({ name, text }) => ({ name, text: text.replace('"mayHaveOtherWrites":false,', "") })
+    const update = (changes) => target.records.update({ ...changes, put: changes.put?.map(asOf010) })
+    yield* restoreAt(archive, { ...target, records: { ...target.records, update } })
   }
 }
 
