@@ -119,6 +119,31 @@ test("a paused restore writes nothing after the restore of another backup has ta
   expect(await world.run(Effect.scoped(story))).toEqual({ b: "1" })
 })
 
+test("the restore of another backup refuses a late commit of the restore that it replaces, also after a kill", async () => {
+  using files = scratch()
+  await using world = await virtualStore()
+  const story = Effect.gen(function* () {
+    const first = yield* backUpRows(join(files.root, "a"), { a: "1" })
+    const second = yield* backUpRows(join(files.root, "b"), { b: "1" })
+    const target = yield* openStore()
+    const { endpoint, isPaused } = yield* pausing(target, 1, 1)
+    yield* Effect.forkScoped(Effect.scoped(restore(Effect.succeed(endpoint), first)))
+    yield* isPaused.await
+    const { records } = target.endpoint
+    const takeOver = (afterFence) => {
+      const update = (changes) => Effect.tap(records.update(changes), afterFence)
+      return Effect.scoped(restore(Effect.succeed({ ...target.endpoint, records: { ...records, update } }), second))
+    }
+    yield* Fiber.await(yield* Effect.forkScoped(takeOver(Effect.interrupt)))
+    // This write stands for a commit that has passed its check of the fence, and arrives within its limit.
+    const lateCommit = Effect.forkDetach(Effect.delay(target.write({ a: "1" }), 1_000))
+    expect((yield* Effect.flip(takeOver(lateCommit))).message).toContain(`from ${first.folder} is not finished`)
+    yield* Effect.scoped(restore(Effect.succeed(target.endpoint), first))
+    return yield* target.all
+  })
+  expect(await world.run(Effect.scoped(story))).toEqual({ a: "1" })
+})
+
 test("a write whose check of the fence outlasts the commit limit runs again with a longer one", async () => {
   await using world = await virtualStore()
   const story = Effect.gen(function* () {

@@ -129,11 +129,12 @@ test(
     const [raw, txn] = [yield* makeBackup(join(root, "raw"), "raw"), yield* makeBackup(join(root, "txn"), "txn")]
     const target = { ...(yield* openStore()).endpoint, isAlone: undefined, mayHaveLeases: undefined }
     yield* pausedRestore(target, raw)
+    const fence = yield* target.records.get("restorer")
     const update = (changes) => Effect.andThen(target.records.update(changes), Effect.interrupt)
     yield* Fiber.await(
       yield* Effect.forkScoped(restoreInto({ ...target, records: { ...target.records, update } }, txn))
     )
-    expect(JSON.parse(yield* target.records.get("restore")).from).toContain(txn)
+    expect(yield* target.records.get("restorer")).not.toBe(fence)
     expect((yield* Effect.flip(restoreInto(unfenced(target), txn))).message).toContain("--previous-ended")
   })
 )

@@ -24,7 +24,7 @@ import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import type { RecordChanges } from "../endpoint/BackupRecords.ts"
 import type { CommitSpan } from "../endpoint/clusterData.ts"
-import { restoreMarkName } from "../endpoint/restoreMark.ts"
+import { halfRestored, restoreMarkName } from "../endpoint/restoreMark.ts"
 import { openCommitSpans } from "./commitSpans.ts"
 
 /**
@@ -258,18 +258,24 @@ export const openJournal = Effect.fnUntraced(function* (
   const { followsName, journalName } = namesOf(endpoint)
   const recordOf = (journal: Journal) => ({ name: journalName, text: Schema.encodeSync(JournalText)(journal) })
   const follows = first.follows ? [{ name: followsName, text: "true" }] : []
-  const { awaitLateCommits, end, hasGrown, isFenced, update, ...fence } = yield* takeFence(
+  const changesOf = (isFenced: boolean): RecordChanges => ({
+    put: [recordOf({ ...first, isFenced }), ...follows],
+    remove: found.journal?.follows && !first.follows ? [followsName] : []
+  })
+  const isSameBackup = found.journal !== undefined && isOfSameBackup(found.journal, given)
+  const replaced = isSameBackup || endpoint.loader !== undefined ? undefined : found.from
+  const { awaitLateCommits, end, isFenced, update, ...fence } = yield* takeFence(
     endpoint,
     found,
     hasRawKeys || replacesRawKeys,
-    (isFenced) => ({
-      put: [recordOf({ ...first, isFenced }), ...follows],
-      remove: found.journal?.follows && !first.follows ? [followsName] : []
-    })
+    replaced === undefined ? changesOf : () => ({})
   )
-  const replacesOther = found.from !== undefined && !(found.journal && isOfSameBackup(found.journal, given))
-  // A long span may belong to another backup's restore, if the attempt that replaced it was killed during this wait.
-  if ((replacesOther || hasGrown) && endpoint.loader === undefined) yield* awaitLateCommits
+  if (replaced !== undefined) {
+    // Leave the other backup's journal until its writes have ended, so that an attempt after a kill waits again.
+    yield* awaitLateCommits
+    if ((yield* firstKeyOf(endpoint)) !== undefined) return yield* halfRestored(endpoint, { from: replaced })
+    yield* update(changesOf(isFenced))
+  }
   const remove = end([journalName, ...follows.map(({ name }) => name)])
   const mayHaveLeases = endpoint.loader === undefined && (yield* endpoint.mayHaveLeases ?? Effect.succeed(false))
   if (mayHaveLeases && !(isResumed && (yield* firstKeyOf(endpoint)) !== undefined)) {

@@ -55,5 +55,5 @@ export const openCommitSpans = Effect.fnUntraced(function* (
     const limitTs = (yield* data.timestamp) + composeTimestamp(earlierMs, 0)
     while ((yield* data.timestamp) <= limitTs) yield* Effect.sleep(timestampPollMs)
   })
-  return { span, awaitLateCommits, hasGrown: earlier.length > 0, recordNames: () => [...names] }
+  return { span, awaitLateCommits, recordNames: () => [...names] }
 })
