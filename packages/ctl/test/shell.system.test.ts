@@ -30,14 +30,7 @@ test(
   "a command that a signal stops does not exit with 0",
   async () => {
     const asked = Promise.withResolvers<void>()
-    await using silent = Bun.serve({
-      hostname: "127.0.0.1",
-      port: 0,
-      fetch: () => {
-        asked.resolve()
-        return child.exited.then(() => new Response())
-      }
-    })
+    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => asked.resolve() } })
     const child: Bun.Subprocess = Bun.spawn([...commandOf(main), "--pd", `127.0.0.1:${silent.port}`, "export"])
     await asked.promise
     child.kill("SIGTERM")

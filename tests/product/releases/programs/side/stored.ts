@@ -22,19 +22,19 @@ const printable = (bytes: Uint8Array): string =>
   latin1(bytes).replace(/[^ -$&-~]/g, (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`)
 
 /**
- * Leaves out the record of migration steps, which the previous release lacks. As an accepted difference, it would end
- * the comparison of each program at its first migration.
+ * Leaves out the records of migration steps and of indexed types, which the previous release lacks. As an accepted
+ * difference, they would end the comparison of each program at its first migration or index.
  */
-const withoutSteps = (bytes: Uint8Array): Uint8Array => {
-  const { steps, ...rest } = decodeValue(bytes)
-  return steps === undefined ? bytes : encodeValue(rest)
+const withoutNewRecords = (bytes: Uint8Array): Uint8Array => {
+  const { steps, types, ...rest } = decodeValue(bytes)
+  return steps === undefined && types === undefined ? bytes : encodeValue(rest)
 }
 
 const lineOf = (key: Uint8Array, value: Uint8Array | undefined): string => {
   if (noTuple.test(printable(key))) return `${printable(key)} = ${value === undefined ? "deleted" : printable(value)}`
   const parts = unpackAny(key, [])
   if (value === undefined) return `${show(parts)} = deleted`
-  if (shape.test(show(parts))) return `${show(parts)} = ${printable(withoutSteps(value))}`
+  if (shape.test(show(parts))) return `${show(parts)} = ${printable(withoutNewRecords(value))}`
   if (!isRealTime && !withTimestamps.test(show(parts))) return `${show(parts)} = ${printable(value)}`
   const { encoded, ...header } = decodeRow(value)
   return `${show(parts)} = ${show([header, decodeValue(encoded)])}`
@@ -48,8 +48,15 @@ export const storedChanges = (db): (() => Promise<Array<string>>) => {
     const entries = all.filter(([key]) => !isRealTime || comparedOnRealTime.test(printable(key)))
     const now = new Map<string, string>(entries.map(([key, value]) => [latin1(key), latin1(value)]))
     const changed = [...new Set([...now.keys(), ...before.keys()])].filter((key) => now.get(key) !== before.get(key))
-    before = now
     const bytesOf = (text?: string) => (text === undefined ? undefined : Buffer.from(text, "latin1"))
-    return changed.sort().map((key) => lineOf(bytesOf(key), bytesOf(now.get(key))))
+    const lineIn = (values: Map<string, string>, key: string) => lineOf(bytesOf(key), bytesOf(values.get(key)))
+    const isShown = (key: string) =>
+      !shape.test(lineIn(now, key).split(" = ")[0]) || lineIn(now, key) !== lineIn(before, key)
+    const lines = changed
+      .sort()
+      .filter(isShown)
+      .map((key) => lineIn(now, key))
+    before = now
+    return lines
   }
 }
