@@ -33,6 +33,9 @@ export const chunkBytes = 1_048_576
 const lengthBytes = 4
 const recordKey = new TextEncoder().encode("store/newest-commit")
 
+/** This file also runs in the simulated cluster in a browser, which has no Buffer. */
+const dataViewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+
 /** A count and an order-independent hash of versioned keys, for comparing two sets of commits. */
 export class CommitTally {
   private count = 0
@@ -50,7 +53,7 @@ export class CommitTally {
 
 /** An append-only buffer of versioned keys, each preceded by its length. */
 interface Chunk {
-  readonly bytes: Buffer
+  readonly bytes: Uint8Array
   used: number
   newestTs: bigint
 }
@@ -62,7 +65,7 @@ export type CommitsSince = (sinceTs: bigint, range: KeyRange) => CommitTally | u
 export const readNewestCommit = (engine: EngineService): bigint | undefined => {
   try {
     const record = engine.latest.get("raft", recordKey)
-    return record?.length === TIMESTAMP_BYTES ? Buffer.from(record).readBigUInt64BE() : undefined
+    return record?.length === TIMESTAMP_BYTES ? dataViewOf(record).getBigUint64(0) : undefined
   } catch (error) {
     if (isCorruption(error)) return undefined
     throw error
@@ -116,8 +119,9 @@ export class RecentCommits implements RegionObserver, WriteObserver {
       // timestamp.
       const seen = new Set<string>()
       for (const bytes of chunks) {
+        const view = dataViewOf(bytes)
         for (let at = 0; at < bytes.length;) {
-          const key = bytes.subarray(at + lengthBytes, at + lengthBytes + bytes.readUInt32LE(at))
+          const key = bytes.subarray(at + lengthBytes, at + lengthBytes + view.getUint32(at, true))
           at += lengthBytes + key.length
           if (timestampOf(key) <= sinceTs || !keyInRange(key, start, end) || seen.has(mapKey(key))) continue
           seen.add(mapKey(key))
@@ -186,7 +190,7 @@ export class RecentCommits implements RegionObserver, WriteObserver {
   }
 
   private beginChunk(bytesMin: number): Chunk {
-    const chunk = { bytes: Buffer.allocUnsafeSlow(Math.max(chunkBytes, bytesMin)), used: 0, newestTs: 0n }
+    const chunk = { bytes: new Uint8Array(Math.max(chunkBytes, bytesMin)), used: 0, newestTs: 0n }
     const dropped = this.full
     if (dropped !== undefined && this.floorTs !== undefined && dropped.newestTs > this.floorTs)
       this.floorTs = dropped.newestTs
