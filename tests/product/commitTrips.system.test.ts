@@ -13,7 +13,7 @@ import { collection, open, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked(), unique: ["email"], index: ["name"] })
 
-test("an insert and an update take two round trips; a read, and the commit of a serializable transaction, take one", async () => {
+test("an update takes two round trips; an insert, a read, and the commit of a serializable transaction, take one", async () => {
   const directory = mkdtempSync(join(tmpdir(), "reefkv-trips-"))
   using _ = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) }
   const peers = freeAddresses(1)
@@ -37,7 +37,7 @@ test("an insert and an update take two round trips; a read, and the commit of a 
     }
     return all.sort((a, b) => a.length - b.length)[0]
   }
-  expect(await tripsOf((i) => db.in(users).insert(i, { email: i, name: "a" }))).toEqual(["timestamp", "prewrite"])
+  expect(await tripsOf((i) => db.in(users).insert(i, { email: i, name: "a" }))).toEqual(["prewrite"])
   const body = async (tx) => {
     await tx.in(users).put(100, { found: await tx.in(users).by("name", "a").toArray() })
     reset()

@@ -31,7 +31,7 @@ const expected = {
   get: { statements: 2, syncs: 0, requests: "read", network: "read" },
   getBy: { statements: 3, syncs: 0, requests: "read", network: "read" },
   search: { statements: 3, syncs: 0, requests: "read", network: "read" },
-  insert: { statements: 2, syncs: 1, requests: "prewrite", network: "ts prewrite" },
+  insert: { statements: 2, syncs: 1, requests: "prewrite", network: "prewrite" },
   update: { statements: 2, syncs: 1, requests: "read prewrite", network: "read prewrite" },
   transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "read get get prewrite" },
   send: { statements: 0, syncs: 1, requests: "prewrite", network: "ts prewrite" },
@@ -188,7 +188,8 @@ describe.skipIf(process.platform !== "linux")("an embedded store", () => {
       requests.push(decodeJson(body)[0].replace("timestamp", "ts"))
     )
     const work = await workOfCalls(db, async () => requests.splice(0).join(" "))
-    expect(work).toEqual(columns(({ network }) => network))
+    // A guest that only inserts gets no spare timestamp, because its inserts leave the fast path.
+    expect(work).toEqual({ ...columns(({ network }) => network), insert: "ts prewrite" })
   }, 60_000)
 })
 

@@ -35,6 +35,8 @@ export interface TransactionOperations {
    * at once, within the same timeout, and then has to read.
    */
   presumeAbsence(): Presumption | undefined
+  /** Announces that the transaction will write the key that it reads first. Such transactions take turns in the store. */
+  announceWrite(): void
   /**
    * Fails the transaction with `error`, and writes nothing. Has no effect once its function has ended.
    * @internal The published declarations cannot name `KvError`, which needs Effect.

@@ -110,6 +110,9 @@ export class PromisedTransaction implements StoreTransaction {
   recordRead(key: Uint8Array, value: Uint8Array | undefined): void {
     this.txn.recordRead(key, value)
   }
+  announceWrite(): void {
+    this.txn.announceWrite()
+  }
   presumeAbsence(): Presumption | undefined {
     return this.txn.presumeAbsence()
   }

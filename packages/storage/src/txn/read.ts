@@ -24,7 +24,7 @@ import {
 } from "@reefkv/wire"
 import type { Command, Environment } from "../command/Command.ts"
 import type { LeaseReads } from "../command/LeaseReads.ts"
-import { askedRange } from "../command/Needs.ts"
+import { askedRange, type Needs } from "../command/Needs.ts"
 import { FoundPairs } from "../mvcc/FoundPairs.ts"
 import { aborted, KeyFailure, orKeyError } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
@@ -57,16 +57,33 @@ export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
   needs: (request) => {
     const { keys, rowPrefix } = request
     const rows = rowPrefix.length === 0 ? [] : [{ start: rowPrefix, end: prefixEnd(rowPrefix) }]
-    return { right: "read", keys, ranges: [...rangesOf(request), ...rows] }
+    // A client may delay the writers of only those keys that it could lock.
+    const limitReserved: Needs["limitReserved"] = (mayWrite) => {
+      request.takesTurn &&= mayWrite({ keys })
+    }
+    return { right: "read", keys, ranges: [...rangesOf(request), ...rows], limitReserved }
   },
   shown: (request, reply) => ({ keys: [...request.keys, ...rowKeysOf(request, reply)], ranges: rangesOf(request) }),
   regionError: (regionError) => ReadResponse.create({ regionError }),
   refused: (abort) => failed(KeyError.create({ abort })),
-  plan: (request, env, reservation) => ({
-    type: "lease",
-    declined,
-    reply: (store) => orKeyError(() => answer(request, env, store, reservation), failed)
-  })
+  plan: (request, env, reservation) => {
+    if (request.endsTurn) return { type: "lease", declined, reply: () => declined, endedTurn: request.version }
+    return {
+      type: "lease",
+      declined,
+      reply: (store) => orKeyError(() => answer(request, env, store, reservation), failed),
+      turn: request.takesTurn ? turnOf(request, env) : undefined
+    }
+  }
+}
+
+/** An embedded store offers no turns, because the writes of its own process would not wait for them. */
+const turnOf = ({ keys: [key], version }: kvrpcpb.ReadRequest, env: Environment) =>
+  key === undefined || version !== 0n || env.lastTimestamp !== undefined ? undefined : { key, accept }
+
+const accept = (reply: kvrpcpb.ReadResponse): bigint => {
+  if (reply.version !== 0n) reply.hasTurn = true
+  return reply.version
 }
 
 const rangesOf = (request: kvrpcpb.ReadRequest): ReadonlyArray<KeyRange> =>
@@ -120,7 +137,8 @@ const answer = (
     values: [],
     absent: [],
     cut: undefined,
-    takenTs: 0n
+    takenTs: 0n,
+    hasTurn: false
   }
   // The most common read has its own function, so that V8 does not compile the code of all other reads into it.
   if (limit === 0 && keys.length === 1 && rowPrefix.length === 0 && version !== TIMESTAMP_MAX)

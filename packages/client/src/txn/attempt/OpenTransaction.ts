@@ -35,6 +35,7 @@ import { ownFound, type ReadOptions, SnapshotReads } from "../reads/SnapshotRead
 import type { Writing } from "../requests/commands.ts"
 import type { RerunLock } from "../retries/RerunLock.ts"
 import type { SharedRerunLock } from "../retries/SharedRerunLock.ts"
+import { Turn } from "../turns/Turn.ts"
 import type { CommitLimit, Transaction } from "./Transaction.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
@@ -79,6 +80,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   reservationLock: Uint8Array | undefined
   /** The start timestamp of the transaction that won a conflict against this attempt, if a store has reported it. */
   winnerTs: bigint | undefined
+  /** Set if the attempt has announced a write, and may wait for a turn. */
+  turn: Turn | undefined
   /** How long the body ran. It is set when the body ends. */
   runMs = 0
   readonly call: Call
@@ -338,10 +341,16 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     if (this.isolation === "serializable" && this.writes.find(key) === undefined)
       this.recordedReads().readSet.addKey(key, value)
   }
-  presumeAbsence(): Presumption | undefined {
+  announceWrite(): void {
+    this.turn = Turn.of(this)
+    this.start.turn = this.turn
+  }
+  private get mayPresume(): boolean {
     const { call } = this
-    this.isPresuming =
-      call.contention.attempts === 1 && !isLastAttempt(call) && !call.nesting.isInner && !this.holdsLocks
+    return call.contention.attempts === 1 && !isLastAttempt(call) && !call.nesting.isInner && !this.holdsLocks
+  }
+  presumeAbsence(): Presumption | undefined {
+    this.isPresuming = this.mayPresume
     if (!this.isPresuming) return undefined
     return {
       written: (key) => this.writes.find(key)?.value,
@@ -569,6 +578,17 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   /** Sets the snapshot timestamp to `ts` unless the transaction already has one. Returns the timestamp in effect. */
   startAt(ts: bigint): bigint {
     return this.start.set(ts)
+  }
+  /**
+   * Starts a single write that has read nothing at a spare timestamp, if there is one. The attempt then presumes that no
+   * one has written its keys since.
+   */
+  startAtSpare(): void {
+    if (this.call.isOwn !== true || !this.isUnstarted || !this.mayPresume) return
+    const spare = this.parts.spares.take(this.parts.routing.runner.nowMs())
+    if (spare === undefined) return
+    this.start.set(spare.ts, spare.sinceMs)
+    this.isPresuming = true
   }
   /** The `forUpdateTs` of each lock of the body. See `CommitPlan.lockedAt`. */
   get lockedAt(): ReadonlyMap<string, bigint> | undefined {

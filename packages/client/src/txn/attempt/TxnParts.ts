@@ -8,6 +8,7 @@ import { Watchdog } from "../call/Watchdog.ts"
 import { Holds } from "../history/Holds.ts"
 import { KeptVersions } from "../history/KeptVersions.ts"
 import { KeyQueue } from "../locks/KeyQueue.ts"
+import { SpareTimestamps } from "../requests/SpareTimestamps.ts"
 import { TxnRequests } from "../requests/TxnRequests.ts"
 import { RerunQueue } from "../retries/RerunQueue.ts"
 import type { SharedLocks } from "../retries/SharedRerunLock.ts"
@@ -21,6 +22,7 @@ export class TxnParts extends TxnRequests {
   readonly commits = new KeyQueue()
   readonly reruns = new RerunQueue()
   readonly sharedLocks: SharedLocks = new Map()
+  readonly spares = new SpareTimestamps()
   /** Orders the bodies that request the same key as their first lock. */
   readonly firstLocks = new KeyQueue()
 

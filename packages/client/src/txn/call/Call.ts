@@ -9,6 +9,8 @@ export interface Call {
   readonly nesting: Nesting
   readonly contention: Contention
   readonly attemptsMax: number
+  /** True for a transaction that the library starts itself, such as for a single `put`. */
+  readonly isOwn?: boolean
   readonly isolation: Isolation
   readonly signal: AbortSignal | undefined
 }

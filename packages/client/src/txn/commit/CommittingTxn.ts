@@ -3,17 +3,19 @@ import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
 import type { KeptVersions } from "../history/KeptVersions.ts"
 import type { KeyQueue } from "../locks/KeyQueue.ts"
 import type { QueueParts } from "../locks/QueueWait.ts"
+import type { SpareTimestamps } from "../requests/SpareTimestamps.ts"
 import type { RerunQueue } from "../retries/RerunQueue.ts"
 
 export interface CommitParts extends QueueParts {
   readonly commits: KeyQueue
   readonly kept: KeptVersions
   readonly reruns: RerunQueue
+  readonly spares: SpareTimestamps
 }
 
 type Writes = "writes" | "writing" | "prepareFor" | "isPresuming"
 type Reads = "recorded" | "isolation" | "settleReads" | "readsAt" | "commitLimits"
-type Timestamps = "startTs" | "timestamp" | "startAt" | "isUnstarted" | "lockTs" | "lockTsMs" | "ageMs"
+type Timestamps = "startTs" | "timestamp" | "startAt" | "startAtSpare" | "isUnstarted" | "lockTs" | "lockTsMs" | "ageMs"
 type Deadlines = "deadlineMs" | "answerDeadlineMs"
 type Locks = "holdsLocks" | "lockedAt" | "startHeartBeats" | "stopHeartBeats" | "unlock" | "clearLocks"
 type Retries =

@@ -24,7 +24,7 @@ export const notSent: NotSent = { type: "NotSent" }
 
 /** Tries the fast path, which is only for transactions that have locked no keys. Calls `done` exactly once. */
 export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) => void): void => {
-  const { commits, kept, routing, timestamps } = txn.parts
+  const { commits, kept, routing, spares, timestamps } = txn.parts
   const { codec, runner } = routing
   const mutations = txn.writes.mutations()
   if (mutations.length === 0) return void done(committed)
@@ -60,7 +60,10 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
     const plan = checksReads ? withReadCheck(plain, onlyRead, true) : plain
     const { command, taken } = prewriteCommand(codec, mutations, plan)
     runner.send(command, txn.answerDeadlineMs, {
-      onReply: ({ value }) => leave(isCommittedInOnePhase(value) ? committed : answered(plan, value, taken())),
+      onReply: ({ value }) => {
+        spares.add(value.spareTs, sinceMs)
+        leave(isCommittedInOnePhase(value) ? committed : answered(plan, value, taken()))
+      },
       onFail: (error) => leave({ type: "Unanswered", plan, error })
     })
   }
@@ -69,11 +72,12 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
       txn.call.contention.onWaited((mutations[awaitedIndex] as Mutation).key, runner.nowMs() - sinceMs)
       if (obstacleTo(txn, mutations, runner.nowMs()) !== undefined) return leave(notSent)
     }
-    if (txn.startTs !== undefined && storesTakeTimestamp(txn, mutations.slice(0, 1), onlyRead)) {
-      return send(txn.startTs, undefined)
-    }
+    const takesTimestamp = storesTakeTimestamp(txn, mutations.slice(0, 1), onlyRead)
+    if (takesTimestamp && !checksReads) txn.startAtSpare()
+    if (takesTimestamp && txn.startTs !== undefined) return send(txn.startTs, undefined)
     timestamps.takeAtOnce(
-      (ts) => send(ts, ts),
+      // A single write lets the store take a timestamp too, because only then does the reply bring a spare.
+      (ts) => send(ts, takesTimestamp && txn.call.isOwn === true ? undefined : ts),
       () => leave(notSent),
       txn.deadlineMs
     )

@@ -19,6 +19,15 @@ export interface Lookup {
   readonly rowPrefix?: Uint8Array | undefined
   /** Lets a store in this process end its answer at this size. Other stores always get a limit. */
   readonly pageLimit?: kvrpcpb.PageLimit | undefined
+  /** Waits for the turn at the first key, or ends it. See storage/src/command/Turns.ts. */
+  readonly turn?: "take" | "end" | undefined
+}
+
+/** Lets the first read of a transaction wait for a turn (turns/Turn.ts). */
+export interface FirstReadTurn {
+  /** Returns the lookup to send instead of the first read. */
+  ask(read: Lookup): Lookup
+  onReply(read: Lookup, reply: kvrpcpb.ReadResponse): void
 }
 
 /** The result of a lookup. Its bytes must not be changed, because a store in this process may still use them. */
@@ -59,7 +68,7 @@ const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V
 
 const requestOf = (
   codec: KeyCodec,
-  { keys, page, rowPrefix }: Lookup,
+  { keys, page, rowPrefix, turn }: Lookup,
   at: ReadPoint,
   region: typeof inV1,
   pageLimit?: kvrpcpb.PageLimit
@@ -76,7 +85,9 @@ const requestOf = (
     limit: page?.limit ?? 0,
     reverse: page?.reverse ?? false,
     rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix),
-    page: pageLimit
+    page: pageLimit,
+    takesTurn: turn === "take",
+    endsTurn: turn === "end"
   }
 }
 

@@ -10,6 +10,7 @@ import { isKnownToHave } from "../../servers/abilities.ts"
 import { isTimestamp } from "../history/checkGiven.ts"
 import { withoutYield } from "../requests/Timestamps.ts"
 import type { TxnRequests } from "../requests/TxnRequests.ts"
+import type { FirstReadTurn } from "./Lookup.ts"
 
 /**
  * How long other calls wait for the first read to return a timestamp, before the scheduler is asked instead. The store
@@ -25,6 +26,8 @@ const nothing = (): void => {}
 export class ReadTimestamp {
   /** True if any new timestamp is acceptable, including one that a store obtains. */
   protected readonly acceptsAny: boolean = true
+  /** Set if the first read should wait for a turn, before the store takes the timestamp. */
+  turn: FirstReadTurn | undefined
   protected readonly parts: TxnRequests
   protected readonly deadlineMs: () => number
   private ts: bigint | undefined
@@ -122,10 +125,10 @@ export class ReadTimestamp {
   }
 
   /** Sets the timestamp unless it is already set. Returns the timestamp in effect. */
-  set(ts: bigint): bigint {
+  set(ts: bigint, sinceMs?: number): bigint {
     if (this.ts === undefined) {
       this.ts = ts
-      this.setMs = this.parts.routing.runner.nowMs()
+      this.setMs = sinceMs ?? this.parts.routing.runner.nowMs()
     }
     return this.ts
   }

@@ -94,11 +94,13 @@ export const sendFirstRead = <A>(
   { onDeclined, onResult }: Listener<A>
 ): (() => void) => {
   const { codec, pd, runner } = routing
-  const command = { ...lookupCommand(codec, read, withoutTimestamp, pageLimitOf(routing)), extension }
+  const lookup = ts.turn?.ask(read) ?? read
+  const command = { ...lookupCommand(codec, lookup, withoutTimestamp, pageLimitOf(routing)), extension }
   ts.beginFirstRead()
   const cancel = runner.sendCancellable<TxnReply<"read">>(command, (runner.nowMs() + deadlineMs) / 2, {
     onReply: ({ value }, region) => {
       ts.setFrom(value)
+      ts.turn?.onReply(read, value)
       pd.onStoreTimestamp?.()
       ts.endFirstRead()
       const found = value.version === ts.known ? lookedUpIn(codec, read, value, region) : undefined

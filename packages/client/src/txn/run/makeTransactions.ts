@@ -30,6 +30,7 @@ export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Trans
     nesting: new Nesting(outer?.isOpen === true && outer.parts === parts ? outer : undefined),
     contention: new Contention(),
     attemptsMax: countOf("attempts", options?.attempts ?? Number.MAX_SAFE_INTEGER, 1),
+    isOwn: isOwnTransaction(options),
     isolation: isOwnTransaction(options)
       ? "snapshot"
       : (isolationOf(options?.isolation) ?? settings.isolation ?? "serializable"),
@@ -47,6 +48,7 @@ export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Trans
     if (Exit.isSuccess(exit) && txn.conflict === undefined && nesting.checkCommit(txn.writes) === undefined) {
       const result = await new Promise<FastPathResult>((resolve) => tryFastPath(txn, resolve))
       if (result.type === "Committed") {
+        txn.turn?.onAttemptEnded({ hasWritten: txn.writtenKeyCount > 0 })
         nesting.onCommitted(txn.writes)
         nesting.end()
         return exit.value

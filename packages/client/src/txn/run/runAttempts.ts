@@ -44,15 +44,18 @@ export const runAttempts = <A, E, R>(
     for (let ended = first; ; ended = undefined) {
       const txn = ended?.txn ?? new OpenTransaction(parts, clearLocks, call, reruns?.rerunLock, reruns?.sharedLock)
       const exit = ended?.exit ?? (yield* Effect.exit(restore(runBody(txn))))
+      if (Exit.isFailure(exit)) txn.turn?.onAttemptEnded({ hasWritten: false })
       const outcome = yield* endAttempt(txn, exit, ended?.fastPath)
       if (outcome.type === "Committed") {
         hasWritten = txn.writtenKeyCount > 0
+        txn.turn?.onAttemptEnded({ hasWritten })
         txn.rerunLock?.onCommitted(txn.writes)
         nesting.onCommitted(txn.writes)
         return yield* exit
       }
+      txn.turn?.onAttemptEnded({ hasWritten: false })
       if (outcome.type !== "Conflict") return yield* outcome.error
-      if (txn.isPresuming) continue
+      if (txn.isPresuming || txn.turn?.retriesAtOnce === true) continue
       reruns ??= new Reruns(parts, clearLocks, call)
       reruns.onLost(txn, outcome.error)
       if (contention.attempts === attemptsMax) return yield* contention.named(outcome.error)
