@@ -15,6 +15,13 @@ export const inSerializable: MutantsByName = {
       if (changed !== undefined) return yield* changed.error
     } else if (false)`
   },
+  "driver-ignores-refusal": {
+    what: "a transaction counts as committed although the store has refused the prewrite of its fast path",
+    workload,
+    in: "Attempts.afterBody",
+    from: 'result.type === "Committed"',
+    to: 'result.type === "Committed" || result.type === "Answered"'
+  },
   "lookup-passes-commits": {
     what: "KvRead reads keys whose commit in one phase is under way",
     workload: "lookups",

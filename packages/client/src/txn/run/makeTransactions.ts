@@ -1,20 +1,29 @@
-/** The two ways to call a transaction: with a body that returns an Effect, and with one that returns a promise. */
+/**
+ * The two ways to call a transaction: with a body that returns an Effect, and with one that returns a promise. Both are
+ * adapters of Attempts.ts, which has the rules.
+ */
 import { Cause, Effect, Exit } from "effect"
 import { countOf, isolationOf, signalOf, timeoutOf } from "../../contract/arguments.ts"
+import type { KvError } from "../../contract/KvError.ts"
 import type { TransactionOptions } from "../../contract/options.ts"
 import { isOwnTransaction } from "../../contract/ownTransaction.ts"
-import { OpenTransaction } from "../attempt/OpenTransaction.ts"
-import { CallingTransaction, callingTransaction, runAsyncBody, runEffectBody, unwrapped } from "../attempt/runBody.ts"
-import type { Transactions } from "../attempt/Transaction.ts"
+import type { OpenTransaction } from "../attempt/OpenTransaction.ts"
+import {
+  CallingTransaction,
+  callingTransaction,
+  runAsyncBody,
+  runEffectBody,
+  type Thrown,
+  unwrapped
+} from "../attempt/runBody.ts"
+import type { Transaction, Transactions } from "../attempt/Transaction.ts"
 import type { TxnParts } from "../attempt/TxnParts.ts"
 import type { Call } from "../call/Call.ts"
 import { Contention } from "../call/Contention.ts"
 import { Nesting } from "../call/Nesting.ts"
 import { TimeLimit } from "../call/TimeLimit.ts"
-import { type FastPathResult, type NotSent, notSent, tryFastPath } from "../commit/fastPath.ts"
-import type { FirstRound } from "../commit/PrewriteRound.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
-import { runAttempts } from "./runAttempts.ts"
+import { Attempts, type Caller, isExit, type Rest } from "./Attempts.ts"
 
 export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Transactions => {
   const { routing } = parts
@@ -37,44 +46,54 @@ export const makeTransactions = (parts: TxnParts, clearLocks: ClearLocks): Trans
     signal: signalOf("transaction", options?.signal)
   })
 
-  /** Runs the first attempt without a fiber, and starts one only if the fast path does not commit it. */
-  const transactionAsync: Transactions["transactionAsync"] = async (body, options) => {
+  const transactionAsync = async <A>(
+    body: (txn: Transaction) => A | Promise<A>,
+    options?: TransactionOptions
+  ): Promise<A> => {
     runner.check()
-    const call = callOf(options, callingTransaction())
-    const { nesting } = call
-    const txn = new OpenTransaction(parts, clearLocks, call)
-    const exit = await runAsyncBody(txn, body, !isOwnTransaction(options))
-    let fastPath: FirstRound | NotSent = notSent
-    if (Exit.isSuccess(exit) && txn.conflict === undefined && nesting.checkCommit(txn.writes) === undefined) {
-      const result = await new Promise<FastPathResult>((resolve) => tryFastPath(txn, resolve))
-      if (result.type === "Committed") {
-        txn.turn?.onAttemptEnded({ hasWritten: txn.writtenKeyCount > 0 })
-        nesting.onCommitted(txn.writes)
-        nesting.end()
-        return exit.value
-      }
-      fastPath = result
-    }
-    // Give each retry its own async context, because a fiber runs in the context of whichever call resumed it.
-    const inFiber = (next: OpenTransaction) => Effect.flatten(Effect.promise(() => runAsyncBody(next, body, true)))
-    const rest = await Effect.runPromiseExit(
-      Effect.uninterruptibleMask((restore) =>
-        runAttempts(parts, clearLocks, call, restore, inFiber, { txn, exit, fastPath })
-      ),
-      routing.runOptions
-    )
-    if (Exit.isSuccess(rest)) return rest.value
-    throw unwrapped(Cause.squash(rest.cause))
+    const attempts = new Attempts(parts, clearLocks, callOf(options, callingTransaction()), promiseCaller(body))
+    // The `await` returns to the caller's async context, which the fiber then keeps for all reruns.
+    const rest = await new Promise<Rest<A, Thrown, never>>((resolve) => attempts.start(resolve))
+    const exit = isExit(rest) ? rest : await Effect.runPromiseExit(Effect.uninterruptible(rest), routing.runOptions)
+    if (Exit.isSuccess(exit)) return exit.value
+    throw unwrapped(Cause.squash(exit.cause))
   }
 
-  return {
-    transactionAsync,
-    transaction: (body, options) =>
-      Effect.uninterruptibleMask((restore) =>
-        Effect.flatMap(
-          CallingTransaction.use((outer) => runner.started(() => Effect.succeed(callOf(options, outer)))),
-          (call) => runAttempts(parts, clearLocks, call, restore, (txn) => runEffectBody(txn, body))
-        )
+  const transaction = <A, E, R>(
+    body: (txn: Transaction) => Effect.Effect<A, E, R>,
+    options?: TransactionOptions
+  ): Rest<A, E, R> =>
+    Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(
+        CallingTransaction.use((outer) => runner.started(() => Effect.succeed(callOf(options, outer)))),
+        (call) => {
+          const attempts = new Attempts(parts, clearLocks, call, effectCaller(body, restore))
+          return Effect.callback<A, E | KvError, R>((resume) => attempts.start(resume))
+        }
       )
-  }
+    )
+
+  return { transaction, transactionAsync }
 }
+
+const promiseCaller = <A>(body: (txn: Transaction) => A | Promise<A>): Caller<A, Thrown, never> => ({
+  runBody: (txn, resume, onEnded) => {
+    // See ownTransaction.ts.
+    const hasContext = txn.call.isOwn !== true || txn.call.contention.attempts > 1
+    runAsyncBody(txn, body, hasContext).then((exit) => onEnded(exit, resume))
+  },
+  interruptible: Effect.interruptible
+})
+
+const effectCaller = <A, E, R>(
+  body: (txn: Transaction) => Effect.Effect<A, E, R>,
+  restore: <B, F, S>(effect: Effect.Effect<B, F, S>) => Effect.Effect<B, F, S>
+): Caller<A, E, R> => ({
+  runBody: (txn, resume, onEnded) =>
+    resume(
+      Effect.flatMap(Effect.exit(restore(runEffectBody(txn, body))), (exit) =>
+        Effect.callback<A, E | KvError, R>((goOn) => onEnded(exit, goOn))
+      )
+    ),
+  interruptible: restore
+})

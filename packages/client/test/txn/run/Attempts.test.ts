@@ -1,6 +1,7 @@
 /** How a call runs its function, and when it runs it again. */
 import { describe, expect, test } from "bun:test"
-import { Effect, Fiber } from "effect"
+import { AsyncLocalStorage } from "node:async_hooks"
+import { Effect, Exit, Fiber } from "effect"
 import { callingTransaction } from "../../../src/txn/attempt/runBody.ts"
 import type { Nesting } from "../../../src/txn/call/Nesting.ts"
 import { conflictOn, failure, refusal, scripted, writing } from "../scripted.ts"
@@ -65,6 +66,15 @@ describe.each(Object.entries(ways))("a function that returns %s", (_, start) => 
     expect([error.reason, t.requests("prewrite")]).toEqual(["conflict", []])
   })
 
+  test("fails with a defect of the commit, instead of never ending", async () => {
+    const t = scripted()
+    const defect = new TypeError("defect")
+    t.pd.timestampAtOnce = () => {
+      throw defect
+    }
+    expect(await t.time.until(start(t, writing("a"), {}).catch((error) => error))).toBe(defect)
+  })
+
   test("cannot read after its end", async () => {
     const t = scripted()
     const attempts = []
@@ -116,6 +126,20 @@ describe("a function that returns a promise", () => {
     }
     expect(await scripted().run(throwing)).toBe(error)
     expect(await scripted().run(() => Effect.sync(() => 1))).toMatchObject({ reason: "invalid-argument" })
+  })
+
+  test("runs again in the async context of its call, whichever context has delivered the conflict", async () => {
+    const [t, storage, seen] = [scripted(), new AsyncLocalStorage(), []]
+    const { runner } = t.parts.routing
+    const send = runner.send.bind(runner)
+    runner.send = (...args) => storage.run("the connection", send, ...args)
+    t.on("prewrite", conflictOn("a"))
+    const body = (txn) => {
+      seen.push([storage.getStore(), callingTransaction() === txn])
+      txn.put("a", "1")
+    }
+    expect(await storage.run("the call", t.run, body, { attempts: 3 })).toBe("committed")
+    expect(seen).toEqual(Array(2).fill(["the call", true]))
   })
 
   test("finds its transaction, although another one was abandoned and has ended later", async () => {
@@ -184,4 +208,24 @@ describe("a function that returns an Effect is interrupted", () => {
     await t.time.until(t.effect(Fiber.interrupt(fiber)))
     expect([events, t.storeLog()]).toEqual([["interrupted"], ["pessimisticLock a", "pessimisticRollback a"]])
   })
+})
+
+test("an interruption during the commit of an Effect waits for the commit", async () => {
+  const t = scripted()
+  t.on("prewrite", t.after(50))
+  const call = t.client.transaction((txn) => Effect.sync(() => writing("a", "x")(txn)))
+  const fiber = await t.effect(Effect.forkDetach(call))
+  await t.wait(10)
+  await t.time.until(t.effect(Fiber.interrupt(fiber)))
+  expect([t.time.nowMs, t.storeLog().slice(2).sort()]).toEqual([50, ["commit a", "commit x"]])
+})
+
+test("an interruption ends the wait of an Effect for its rerun", async () => {
+  const t = scripted()
+  t.on("prewrite", conflictOn("a"))
+  t.on("pessimisticLock", "silence")
+  const fiber = await t.effect(Effect.forkDetach(t.client.transaction((txn) => Effect.sync(() => writing("a")(txn)))))
+  await t.wait(10)
+  await t.time.until(t.effect(Fiber.interrupt(fiber)))
+  expect([t.time.nowMs, Exit.hasInterrupts(fiber.pollUnsafe()), t.parts.reruns.isEmpty]).toEqual([10, true, true])
 })
