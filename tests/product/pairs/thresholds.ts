@@ -35,7 +35,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "database/collections/schemaChanges/forEachRow.preparedRowsMax": ["rows", "backfill"],
   "database/collections/schemaChanges/removeIndexes.pageEntriesMax": ["items", "deploys"],
   "database/queues/stored/DueRows.sentMax": ["items", "jobs"],
-  "database/queues/stored/counts.firstRows": ["items", "backlogs"],
+  "database/inspect/browse/counts.firstRows": ["items", "backlogs"],
   "database/format/decodePlain.plainBytesMax": ["value", "point-reads"],
   "database/format/decodePlain.longBytesMax": ["value", "point-reads"],
   "database/format/encodePlain.chunkBytes": ["value", "point-writes"],

@@ -1,6 +1,6 @@
 /**
- * Loads upgrades, downgrades, changes of references, bulk deletions, and the status and repair of queues on demand,
- * because few processes call them.
+ * Loads upgrades, downgrades, changes of references, bulk deletions, and the counts, status and repair of queues on
+ * demand, because few processes call them.
  */
 import { hold } from "@reefkv/client"
 import { copyRowsModule } from "../collections/bulk/copyFrom.ts"

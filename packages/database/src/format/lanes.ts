@@ -38,12 +38,6 @@ export const queueMsAfter = (timestamp: bigint, delayMs: number, notBeforeMs = 0
 export const laneStep = 2 ** -52
 export const priorityStep = 2 ** -8
 
-/**
- * The maximum number of pages of lanes that the search for the oldest waiting message reads. If there are more lanes,
- * it finds the oldest message of a sample.
- */
-export const lanePagesMax = 256
-
 const hashes = priorityStep / laneStep
 
 export const hasLane = ({ group, priority = 0 }: Message): boolean => group !== undefined || priority !== 0

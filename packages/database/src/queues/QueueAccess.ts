@@ -4,11 +4,11 @@ import type { Backlog } from "./administration/backlog.ts"
 import type { DeadLetters } from "./administration/deadLetters.ts"
 import type { DeleteGroupOptions } from "./administration/deleteGroup.ts"
 import type { Pausing } from "./administration/pausing.ts"
+import type { QueueCounts } from "./administration/status.ts"
 import type { ConsumeOptions, Consumer } from "./consuming/consume.ts"
 import type { Job } from "./jobs/Attempt.ts"
 import type { Schedules } from "./schedules/schedules.ts"
 import type { QueueWriter } from "./sending/send.ts"
-import type { QueueCounts } from "./stored/counts.ts"
 
 /** Sends and consumes the messages of a queue. */
 export interface QueueAccess<Input, Output>

@@ -6,8 +6,8 @@ import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
 import { changeQueue } from "../../../node/src/index.ts"
 import { laneOf } from "../../src/format/lanes.ts"
 import { queueKeys } from "../../src/format/messages.ts"
+import { QueueReader } from "../../src/inspect/browse/QueueReader.ts"
 import { findFailures } from "../../src/inspect/browse/queueFailures.ts"
-import { readPlan } from "../../src/queues/administration/readPlan.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
@@ -86,8 +86,8 @@ describe("retries", () => {
     [5, "x".repeat(100_000), { count: 3, isPartial: true }]
   ])("are counted within bounds: %d messages", async (length, value, retrying) => {
     await store(start().db, length, (await nowMs()) + 5_000, () => ({ ...failed(1), value }))
-    const plan = findFailures("work", await nowMs(), { readsWaiting: true, queues: 1_000 })
-    expect(await readPlan(world().store.snapshot(), plan)).toMatchObject({ retrying })
+    const queue = new QueueReader(world().store.snapshot(), "work", await nowMs())
+    expect(await findFailures(queue, { readsWaiting: true, queues: 1_000 })).toMatchObject({ retrying })
   })
 })
 

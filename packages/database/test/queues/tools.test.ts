@@ -1,15 +1,19 @@
 /** What `ctl` and the dashboard read of queues, and how they change them. */
-import { expect, test } from "bun:test"
-import { Effect, Stream } from "effect"
+import { afterEach, expect, mock, spyOn, test } from "bun:test"
+import { Effect, Fiber } from "effect"
 import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
 import { changeQueue } from "../../../node/src/index.ts"
+import { queueKeys } from "../../src/format/messages.ts"
+import { keyIn, QueueReader } from "../../src/inspect/browse/QueueReader.ts"
 import { overviewOfQueues } from "../../src/inspect/browse/queueStatus.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
 
-const { pause, rows, start, world } = jobWorld()
+const { nowMs, pause, rows, start, world } = jobWorld()
+
+afterEach(() => mock.restore())
 
 const browse = () => collectionsOver(Effect.succeed(world().txn))
 const change = (action, more = {}) =>
@@ -81,12 +85,19 @@ test("the overview agrees with status(), and reads no more of a long queue than 
     'Paused "work". Running jobs finish.',
     '"work" is already paused.'
   ])
+  const { keys: listKeys, scan } = QueueReader.prototype
+  let keys = 0
+  spyOn(QueueReader.prototype, "keys").mockImplementation(async function (...asked) {
+    const found = await listKeys.apply(this, asked)
+    keys += found.length
+    return found
+  })
+  spyOn(QueueReader.prototype, "scan").mockImplementation(function (range, visit) {
+    return scan.call(this, range, (...entry) => ++keys > 0 && visit(...entry))
+  })
   const overview = async () => {
-    const snapshot = world().txn.snapshot()
-    let keys = 0
-    const scan = (options) => Stream.tap(snapshot.scan(options), () => Effect.sync(() => keys++))
-    const reads = { timestamp: snapshot.timestamp, get: (key) => snapshot.get(key), scan }
-    return { queues: await Effect.runPromise(overviewOfQueues(reads)), keys }
+    keys = 0
+    return { queues: await Effect.runPromise(overviewOfQueues(world().txn.snapshot())), keys }
   }
   const short = await overview()
   await db.transaction((tx) => Promise.all(Array.from({ length: 300 }, () => tx.in(work).send("new"))))
@@ -131,3 +142,65 @@ test.each([{}, { priority: -100 }, { priority: 100, group: "old" }, { group: "ol
     expect(await Effect.runPromise(browse().queues)).toMatchObject([{ oldestWaitingMs, isOldestPartial: false }])
   }
 )
+
+test("status() finds the oldest of more resent groups than the tools read", async () => {
+  const { db, jobs } = start()
+  const groups = Array.from({ length: 70 }, (_, at) => `tenant ${at}`)
+  for (const group of groups) await jobs.send("a", { group })
+  const table = db.in(work.messages)
+  const stored = (await table.list({ prefix: ["waiting"] }).toArray()).sort(([a], [b]) => Number(a[2] - b[2]))
+  await pause(60_000)
+  // The last message to be sent has been due for longest.
+  const dueMsOf = (at, timeMs) => timeMs - (at === stored.length - 1 ? 20_000 : 10_000)
+  const timeMs = await nowMs()
+  await table.putMany(stored.map(([key, message], at) => [key, { ...message, dueMs: dueMsOf(at, timeMs) }]))
+  expect(Math.round((await jobs.status()).oldestWaitingMs / 1_000)).toBe(20)
+  const [{ isOldestPartial, oldestWaitingMs }] = await Effect.runPromise(browse().queues)
+  expect([Math.round(oldestWaitingMs / 1_000), isOldestPartial]).toEqual([10, true])
+})
+
+test("a program and the tools count damaged rows alike", async () => {
+  const { jobs } = start()
+  await jobs.send("whole")
+  const dueMs = (await nowMs()) + 10_000
+  const damaged = [
+    queueKeys.waiting(dueMs, [1n, 0]),
+    queueKeys.slot("ada", 0),
+    ["waiting", dueMs, "of another program"]
+  ]
+  await world().store.transaction((txn) => {
+    for (const key of damaged) txn.put(keyIn("work", key), Uint8Array.of(0xff))
+  })
+  const counts = { ...none, waiting: 1, delayed: 2 }
+  expect(await jobs.counts()).toEqual(counts)
+  expect(await jobs.status()).toMatchObject(counts)
+  const [{ queue: shown }] = await Effect.runPromise(browse().list)
+  expect(shown).toMatchObject({ waiting: { count: 1 }, delayed: { count: 2 }, running: { count: 0 } })
+})
+
+test("counts() and status() refuse a name that belongs to a collection", async () => {
+  await start()
+    .db.in(collection("work", { key: [String], value: unchecked() }))
+    .put(["ada"], 1)
+  const { jobs } = start()
+  await expect(jobs.counts()).rejects.toMatchObject({ reason: "other-shape" })
+  await expect(jobs.status()).rejects.toMatchObject({ reason: "other-shape" })
+})
+
+test("an interrupted overview starts no further read", async () => {
+  await start().jobs.send("a")
+  const [reading, resumed] = [Promise.withResolvers(), Promise.withResolvers()]
+  spyOn(QueueReader.prototype, "count").mockImplementation(() => {
+    reading.resolve()
+    return resumed.promise
+  })
+  const get = spyOn(QueueReader.prototype, "get")
+  const keys = spyOn(QueueReader.prototype, "keys")
+  const fiber = Effect.runFork(browse().queues)
+  await reading.promise
+  await Effect.runPromise(Fiber.interrupt(fiber))
+  resumed.resolve(0)
+  await pause(1_000)
+  await expect(get.mock.results[0].value).rejects.toMatchObject({ name: "AbortError" })
+  expect(keys).not.toHaveBeenCalled()
+})

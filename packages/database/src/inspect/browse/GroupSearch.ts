@@ -6,28 +6,27 @@
  * The lanes are searched first, so that a purge deletes a blocking message only after the messages that wait behind it.
  */
 import { nextKey } from "@reefkv/wire"
-import { packKey } from "../../format/key.ts"
 import { laneOf, lanesEnd, priorityMax } from "../../format/lanes.ts"
-import { join, type Range, rowsOf, tuplesWith } from "../../format/layout.ts"
+import { type Range, tuplesWith } from "../../format/layout.ts"
 import { queueKeys, serialOf } from "../../format/messages.ts"
-import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
-import { queueKeyIn, type StoredMessage, storedMessage } from "./storedMessage.ts"
+import { keyIn, type QueueReader } from "./QueueReader.ts"
+import { queueKeyIn, type StoredMessage } from "./storedMessage.ts"
 
 /** The limits of a page. They are small because a purge deletes a page in one transaction. */
 const pageRowsMax = 256
 const pageBytesMax = 2 ** 20
 
+type Add = (position: Uint8Array, bytes: Uint8Array) => void
+
 export class GroupSearch {
-  private readonly queue: string
   private readonly group: string
   /** The key ranges that are still to be read. */
   private readonly lanes: Array<Range>
   private promotions: Range | undefined
 
   constructor(queue: string, group: string) {
-    this.queue = queue
     this.group = group
-    const keyOf = (...parts: ReadonlyArray<string | number>) => join(rowsOf(queue), packKey(parts))
+    const keyOf = (...parts: ReadonlyArray<string | number>) => keyIn(queue, parts)
     this.lanes = Array.from({ length: 2 * priorityMax + 1 }, (_, at) =>
       tuplesWith(keyOf("waiting", laneOf({ group, priority: priorityMax - at })))
     )
@@ -41,47 +40,44 @@ export class GroupSearch {
 
   /**
    * Returns the next page of messages, including running jobs. A page can be empty even though the search is not done.
+   * Each page may come from another snapshot of the queue.
    */
-  *nextPage(nowMs: number): ReadPlan<ReadonlyArray<StoredMessage>> {
+  async nextPage(queue: QueueReader): Promise<ReadonlyArray<StoredMessage>> {
     const page: Array<StoredMessage> = []
-    const add = (position: Uint8Array, bytes: Uint8Array): void => {
-      const message = storedMessage(this.queue, position, bytes, nowMs)
+    const add: Add = (position, bytes) => {
+      const message = queue.messageOf(position, bytes)
       // Two groups can have the same hash, and so the same lanes.
       if (message.group === this.group) page.push(message)
     }
-    while (page.length === 0 && this.lanes.length > 0) yield* this.readLane(add)
-    if (page.length === 0) yield* this.readPromotions(add)
+    while (page.length === 0 && this.lanes.length > 0) await this.readLane(queue, add)
+    if (page.length === 0) await this.readPromotions(queue, add)
     return page
   }
 
-  private *readLane(add: (position: Uint8Array, bytes: Uint8Array) => void): ReadPlan<void> {
+  private async readLane(queue: QueueReader, add: Add): Promise<void> {
     const lane = this.lanes.shift()
     if (lane === undefined) return
     let [rows, bytes] = [0, 0]
-    yield {
-      scan: { ...lane, limit: pageRowsMax },
-      visit: (position, value) => {
-        add(position, value)
-        rows += 1
-        bytes += value.length
-        if (rows < pageRowsMax && bytes < pageBytesMax) return true
-        this.lanes.unshift({ ...lane, start: nextKey(position) })
-        return false
-      }
-    }
+    await queue.scan({ ...lane, limit: pageRowsMax }, (position, value) => {
+      add(position, value)
+      rows += 1
+      bytes += value.length
+      if (rows < pageRowsMax && bytes < pageBytesMax) return true
+      this.lanes.unshift({ ...lane, start: nextKey(position) })
+      return false
+    })
   }
 
-  private *readPromotions(add: (position: Uint8Array, bytes: Uint8Array) => void): ReadPlan<void> {
-    const { promotions, queue } = this
+  private async readPromotions(queue: QueueReader, add: Add): Promise<void> {
+    const { promotions } = this
     if (promotions === undefined) return
-    const rows: Array<Uint8Array> = []
-    yield { scan: { ...promotions, limit: pageRowsMax, keysOnly: true }, visit: (row) => rows.push(row) > 0 }
+    const rows = await queue.keys(promotions, pageRowsMax)
     const named = rows.flatMap((row) => {
-      const key = queueKeyIn(queue, row)
-      return key ? [{ row, position: join(rowsOf(queue), packKey(queueKeys.waiting(key[1], serialOf(key)))) }] : []
+      const key = queueKeyIn(queue.name, row)
+      return key ? [{ row, position: queue.keyOf(queueKeys.waiting(key[1], serialOf(key))) }] : []
     })
     const positions = named.map(({ position }) => position)
-    const read = yield* visitKeys(positions, pageBytesMax, add)
+    const read = await queue.visitKeys(positions, pageBytesMax, add)
     const last = read < named.length ? named[read - 1]?.row : rows[pageRowsMax - 1]
     this.promotions = last && { ...promotions, start: nextKey(last) }
   }

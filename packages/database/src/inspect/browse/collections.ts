@@ -1,5 +1,6 @@
 /** Finds the collections and queues of a store, and reads their stored shapes. */
 
+import type { Snapshot } from "@reefkv/client"
 import { compareBytes, invalidArgument, KvError, nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
 import { progressIn } from "../../format/backfillProgress.ts"
@@ -12,8 +13,9 @@ import { withoutGuards } from "../../format/pathsInShape.ts"
 import { whyUnknownShape } from "../../format/shapeVersion.ts"
 import { shown, textOf } from "../../format/shown.ts"
 import { decodeValue } from "../../format/values.ts"
-import { countKeys, countMessages, type QueueCounts } from "./counts.ts"
-import { firstKeyIn, type Reads, valueAt } from "./ranges.ts"
+import { boundsOfTools, countMax, countMessages, type QueueCounts } from "./counts.ts"
+import { countKeys, firstKeyIn, type Reads, valueAt } from "./ranges.ts"
+import { readQueue } from "./readQueue.ts"
 import { unlessForeign } from "./storedRow.ts"
 
 /** The counters of `db.add` are shown as a collection with this name. */
@@ -242,17 +244,20 @@ export const listBackfills = Effect.fnUntraced(function* (
 
 /** Lists all collections, including queues, ordered by name. */
 export const listCollections = Effect.fnUntraced(function* (
-  reads: Reads
+  reads: Snapshot
 ): Effect.fn.Return<ReadonlyArray<CollectionInfo>, KvError> {
   const found: Array<CollectionInfo> = []
   for (const [name, shape] of yield* findShapes(reads)) {
     const backfill = yield* backfillOf(reads, name, shape)
-    const rows = yield* countKeys(reads, tuplesWith(rowsOf(name)))
+    const rows = yield* countKeys(reads, tuplesWith(rowsOf(name)), countMax)
     const collection = { name, ...shape, rows, ...(backfill && { backfill }) }
-    if (!(yield* isStoredQueue(reads, name, shape))) found.push(collection)
-    else found.push({ ...collection, queue: yield* countMessages(reads, name, queueMsOf(yield* reads.timestamp)) })
+    if (yield* isStoredQueue(reads, name, shape)) {
+      const nowMs = queueMsOf(yield* reads.timestamp)
+      const queue = yield* readQueue(reads, name, nowMs, (rows) => countMessages(rows, boundsOfTools))
+      found.push({ ...collection, queue })
+    } else found.push(collection)
   }
-  const rows = yield* countKeys(reads, tuplesWith(allCounters()))
+  const rows = yield* countKeys(reads, tuplesWith(allCounters()), countMax)
   return rows === 0 ? found : [...found, { name: countersName, ...countersShape, rows }]
 })
 
@@ -277,7 +282,8 @@ export const collectionNamed = Effect.fnUntraced(function* (
   const shape = bytes && shapeIn(bytes)
   if (shape !== undefined) return { ...shape, head: rowsOf(name) }
   if (name === countersName) return { ...countersShape, head: allCounters() }
-  const names = (yield* listCollections(reads)).map((one) => one.name)
+  const names = (yield* findShapes(reads)).map(([found]) => found)
+  if ((yield* firstKeyIn(reads, tuplesWith(allCounters()))) !== undefined) names.push(countersName)
   return yield* invalidArgument(`there is no collection ${shown(name)}; available: ${names.join(", ") || "none"}`)
 })
 

@@ -3,8 +3,7 @@ import type { KvError } from "@reefkv/wire"
 import { Effect } from "effect"
 import { countersDueBetween, expiriesBetween } from "../../format/layout.ts"
 import { msOf } from "../../format/timestamps.ts"
-import { countKeys } from "./counts.ts"
-import type { Reads } from "./ranges.ts"
+import { countKeys, type Reads } from "./ranges.ts"
 
 /** The count ends here, because it is a scan. */
 export const expiredCountMax = 100_000

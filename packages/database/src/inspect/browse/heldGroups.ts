@@ -2,14 +2,13 @@
  * Finds the groups that are blocked because `keepOrder` makes them wait for an earlier message. It scans the hold rows,
  * which name the blocking messages, so its cost does not depend on the number of other messages.
  */
-import { packKey } from "../../format/key.ts"
 import { laneStep, priorityStep } from "../../format/lanes.ts"
-import { decodeRow, join, rowsOf } from "../../format/layout.ts"
+import { decodeRow } from "../../format/layout.ts"
 import { queueKeys } from "../../format/messages.ts"
 import { decodeValue } from "../../format/values.ts"
 import type { Count } from "./counts.ts"
-import { type ReadPlan, visitKeys } from "./ReadPlan.ts"
-import { asSerial, queueKeyIn, storedMessage } from "./storedMessage.ts"
+import type { QueueReader } from "./QueueReader.ts"
+import { asSerial, queueKeyIn } from "./storedMessage.ts"
 import { unlessForeign } from "./storedRow.ts"
 
 /** The maximum number of groups that are listed by name. Further groups are only counted. */
@@ -40,45 +39,40 @@ export interface Holds {
 }
 
 /** Returns the stored keys of the messages that a hold row names. A corrupt hold row yields no keys. */
-const positionsIn = (queue: string, bytes: Uint8Array): ReadonlyArray<Uint8Array> => {
+const positionsIn = (queue: QueueReader, bytes: Uint8Array): ReadonlyArray<Uint8Array> => {
   const keys = unlessForeign(() => decodeValue(decodeRow(bytes).encoded))
   return (Array.isArray(keys) ? keys : []).flatMap((key: unknown) => {
     const [, dueMs, ...rest]: ReadonlyArray<unknown> = Array.isArray(key) ? key : []
     const serial = asSerial(rest)
     if (serial === undefined || typeof dueMs !== "number" || Number.isNaN(dueMs)) return []
-    return [join(rowsOf(queue), packKey(queueKeys.waiting(dueMs, serial)))]
+    return [queue.keyOf(queueKeys.waiting(dueMs, serial))]
   })
 }
 
 const byUrgency = (a: HeldGroup, b: HeldGroup): number => b.attempts - a.attempts || b.dueInMs - a.dueInMs
 
-export function* findHolds(
-  queue: string,
-  nowMs: number,
+export const findHolds = async (
+  queue: QueueReader,
   bounds: { readonly holds: number; readonly bytes: number }
-): ReadPlan<Holds> {
-  const holdAt = (hash: number): Uint8Array => join(rowsOf(queue), packKey(queueKeys.hold(hash)))
+): Promise<Holds> => {
+  const holdAt = (hash: number): Uint8Array => queue.keyOf(queueKeys.hold(hash))
   const positions: Array<Uint8Array> = []
   const limit = rowsPerHold * (bounds.holds + 1)
   let rows = 0
-  yield {
-    scan: { start: holdAt(laneStep), end: holdAt(priorityStep), limit },
-    visit: (storedKey, bytes) => {
-      rows += 1
-      const key = queueKeyIn(queue, storedKey)
-      if (key !== undefined && key.join() === queueKeys.hold(key[1]).join())
-        positions.push(...positionsIn(queue, bytes))
-      return positions.length <= bounds.holds
-    }
-  }
+  await queue.scan({ start: holdAt(laneStep), end: holdAt(priorityStep), limit }, (storedKey, bytes) => {
+    rows += 1
+    const key = queueKeyIn(queue.name, storedKey)
+    if (key !== undefined && key.join() === queueKeys.hold(key[1]).join()) positions.push(...positionsIn(queue, bytes))
+    return positions.length <= bounds.holds
+  })
   const groups = new Map<string, HeldGroup>()
   // Count a hold only if its message is still there, because older releases move and delete a message without updating
   // its hold row.
-  const read = yield* visitKeys(positions.slice(0, bounds.holds), bounds.bytes, (position, bytes) => {
-    const { attempts, dueMs, error, group, id, isPostponed } = storedMessage(queue, position, bytes, nowMs)
+  const read = await queue.visitKeys(positions.slice(0, bounds.holds), bounds.bytes, (position, bytes) => {
+    const { attempts, dueMs, error, group, id, isPostponed } = queue.messageOf(position, bytes)
     if (group === undefined) return
     const cause = !isPostponed && error !== undefined && { error }
-    const held = { group, id, attempts, ...cause, isPostponed, dueInMs: Math.max(0, dueMs - nowMs) }
+    const held = { group, id, attempts, ...cause, isPostponed, dueInMs: Math.max(0, dueMs - queue.nowMs) }
     const other = groups.get(group)
     if (other === undefined || byUrgency(held, other) < 0) groups.set(group, held)
   })

@@ -1,7 +1,7 @@
 /** Finds the retried messages and the blocked groups of a queue, and limits how much of the queue is read for that. */
 import { countedBytesMax, countMax } from "./counts.ts"
 import { findHolds, type Holds } from "./heldGroups.ts"
-import type { ReadPlan } from "./ReadPlan.ts"
+import type { QueueReader } from "./QueueReader.ts"
 import { findRetries, type Retries } from "./retries.ts"
 
 const waitingRowsMax = 1_000
@@ -22,16 +22,15 @@ export interface FailureSearch {
   readonly queues?: number
 }
 
-export function* findFailures(
-  queue: string,
-  nowMs: number,
+export const findFailures = async (
+  queue: QueueReader,
   { queues = 1, readsWaiting }: FailureSearch
-): ReadPlan<QueueFailures> {
+): Promise<QueueFailures> => {
   const rows = Math.max(rowsMin, Math.floor(countMax / queues))
   const bytes = Math.max(bytesMin, countedBytesMax / queues)
   const waitingRows = readsWaiting ? Math.min(rows, waitingRowsMax) : 0
   return {
-    ...(yield* findRetries(queue, nowMs, { delayedRows: rows, waitingRows, bytes })),
-    ...(yield* findHolds(queue, nowMs, { holds: Math.min(rows, holdsMax), bytes }))
+    ...(await findRetries(queue, { delayedRows: rows, waitingRows, bytes })),
+    ...(await findHolds(queue, { holds: Math.min(rows, holdsMax), bytes }))
   }
 }

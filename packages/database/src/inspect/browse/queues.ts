@@ -1,10 +1,11 @@
 /** Reads the messages, dead letters and schedules of a queue. */
 
+import type { Snapshot } from "@reefkv/client"
 import { invalidArgument, type KvError } from "@reefkv/wire"
 import { Effect, Option, Stream } from "effect"
-import { type KeyPart, packKey } from "../../format/key.ts"
+import { packKey } from "../../format/key.ts"
 import { queueMsOf } from "../../format/lanes.ts"
-import { join, keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"
+import { keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"
 import {
   allSchedules,
   generatedId,
@@ -15,11 +16,11 @@ import {
 } from "../../format/messages.ts"
 import { shown, textOf } from "../../format/shown.ts"
 import { collectionNamed, isStoredQueue } from "./collections.ts"
-import { countMessages, rangeOfState } from "./counts.ts"
+import { boundsOfTools, countMessages } from "./counts.ts"
 import { GroupSearch } from "./GroupSearch.ts"
+import { keyIn, rangeOfState } from "./QueueReader.ts"
 import { findFailures } from "./queueFailures.ts"
 import { progressOf } from "./queueStatus.ts"
-import { runPlan } from "./ReadPlan.ts"
 import {
   clockOffsetOf,
   firstKeyIn,
@@ -30,6 +31,7 @@ import {
   scanRanges,
   valueAt
 } from "./ranges.ts"
+import { readQueue } from "./readQueue.ts"
 import { asSerial, fieldsIn, queueKeyIn, type StoredMessage, serialIn, storedMessage } from "./storedMessage.ts"
 import { packedIn } from "./storedRow.ts"
 
@@ -40,8 +42,6 @@ const schedulesMax = 200
  */
 const searchedMax = 100_000
 
-const keyIn = (queue: string, key: ReadonlyArray<KeyPart>): Uint8Array => join(rowsOf(queue), packKey(key))
-
 /** Fails unless `name` is a queue. Returns the current time of the database. */
 export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: string) {
   const shape = yield* collectionNamed(reads, name)
@@ -49,11 +49,12 @@ export const checkQueue = Effect.fnUntraced(function* (reads: Reads, name: strin
   return yield* invalidArgument(`${shown(name)} is a collection, not a queue`)
 })
 
-export const statusOfQueue = Effect.fnUntraced(function* (reads: Reads, queue: string) {
-  const nowMs = yield* checkQueue(reads, queue)
-  const counts = yield* countMessages(reads, queue, nowMs)
-  const failures = yield* runPlan(reads, findFailures(queue, nowMs, { readsWaiting: counts.waiting.count > 0 }))
-  return { counts, ...(yield* progressOf(reads, queue, nowMs)), ...failures }
+export const statusOfQueue = Effect.fnUntraced(function* (reads: Snapshot, name: string) {
+  return yield* readQueue(reads, name, yield* checkQueue(reads, name), async (queue) => {
+    const counts = await countMessages(queue, boundsOfTools)
+    const failures = await findFailures(queue, { readsWaiting: counts.waiting.count > 0 })
+    return { counts, ...(await progressOf(queue)), ...failures }
+  })
 })
 
 /**
@@ -61,7 +62,7 @@ export const statusOfQueue = Effect.fnUntraced(function* (reads: Reads, queue: s
  * large, into a short text.
  */
 export const queueSummary = Effect.fnUntraced(function* (
-  reads: Reads,
+  reads: Snapshot,
   queue: string,
   preview: (value: unknown) => string
 ) {
@@ -125,7 +126,7 @@ export const backlogOf = Effect.fnUntraced(function* (reads: Reads, queue: strin
 
 /** What a purge of a group would delete now: its waiting and delayed messages, or only those in `state`. The count is exact. */
 export const backlogOfGroup = Effect.fnUntraced(function* (
-  reads: Reads,
+  reads: Snapshot,
   queue: string,
   group: string,
   state?: "waiting" | "delayed"
@@ -134,7 +135,7 @@ export const backlogOfGroup = Effect.fnUntraced(function* (
   const nowMs = yield* checkQueue(reads, queue)
   let count = 0
   for (const search = new GroupSearch(queue, group); !search.isDone;) {
-    const page = yield* runPlan(reads, search.nextPage(nowMs))
+    const page = yield* readQueue(reads, queue, nowMs, (rows) => search.nextPage(rows))
     count += page.filter((message) => (state ? message.state === state : message.state !== "running")).length
   }
   return { queue, group, ...(state && { state }), count, sentBeforeMs: nowMs + 1 - (yield* clockOffsetOf(reads)) }

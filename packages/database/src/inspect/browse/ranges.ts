@@ -42,6 +42,9 @@ export const valueAt = (reads: Reads, key: Uint8Array): Effect.Effect<Uint8Array
 export const isPositionIn = (head: Uint8Array, key: Uint8Array): boolean =>
   key.length <= keyBytesMax && isIn(tuplesWith(head), key)
 
+export const countKeys = (reads: Reads, range: Range, limit: number): Effect.Effect<number, KvError> =>
+  Stream.runCount(reads.scan({ ...range, limit, keysOnly: true }))
+
 export const firstKeyIn = (reads: Reads, range: Range): Effect.Effect<Uint8Array | undefined, KvError> =>
   Effect.map(Stream.runCollect(reads.scan({ ...range, limit: 1, keysOnly: true })), (found) => found[0]?.[0])
 

@@ -8,9 +8,9 @@
  */
 import { nextKey } from "@reefkv/wire"
 import type { Range } from "../../format/layout.ts"
-import { type Count, rangeOfState } from "./counts.ts"
-import type { ReadPlan } from "./ReadPlan.ts"
-import { type StoredMessage, storedMessage } from "./storedMessage.ts"
+import type { Count } from "./counts.ts"
+import type { QueueReader } from "./QueueReader.ts"
+import type { StoredMessage } from "./storedMessage.ts"
 
 /**
  * A message with this many failed attempts counts as failing repeatedly. Unrelated failures seldom hit one message this
@@ -61,7 +61,7 @@ const mayHaveError = ({ buffer, byteOffset, length }: Uint8Array): boolean =>
 const countOf = (count: number, isWhole: boolean): Count | undefined =>
   count === 0 && isWhole ? undefined : { count, hasMore: false, isPartial: !isWhole }
 
-export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds): ReadPlan<Retries> {
+export const findRetries = async (queue: QueueReader, bounds: RetryBounds): Promise<Retries> => {
   const failed = { waiting: 0, delayed: 0, running: 0, dead: 0 }
   const errors = new Map<string, number>()
   let [repeated, sampled] = [0, 0]
@@ -78,31 +78,28 @@ export function* findRetries(queue: string, nowMs: number, bounds: RetryBounds):
    * Counts the failed messages among the first rows of a range. Returns the last counted key if more rows follow, and
    * otherwise undefined.
    */
-  function* sample(range: Range, rowsMax: number, reverse = false): ReadPlan<Uint8Array | undefined> {
+  const sample = async (range: Range, rowsMax: number, reverse = false): Promise<Uint8Array | undefined> => {
     let [rows, bytes, isCut] = [0, 0, false]
     let last: Uint8Array | undefined
     if (rowsMax === 0) return undefined
-    yield {
-      scan: { ...range, limit: rowsMax + 1, reverse },
-      visit: (key, value) => {
-        isCut = rows === rowsMax || bytes >= bounds.bytes
-        if (isCut) return false
-        rows += 1
-        sampled += 1
-        bytes += value.length
-        last = key
-        if (mayHaveError(value)) note(storedMessage(queue, key, value, nowMs))
-        return true
-      }
-    }
+    await queue.scan({ ...range, limit: rowsMax + 1, reverse }, (key, value) => {
+      isCut = rows === rowsMax || bytes >= bounds.bytes
+      if (isCut) return false
+      rows += 1
+      sampled += 1
+      bytes += value.length
+      last = key
+      if (mayHaveError(value)) note(queue.messageOf(key, value))
+      return true
+    })
     return isCut ? last : undefined
   }
 
-  const delayedCut = yield* sample(rangeOfState(queue, "delayed", nowMs), bounds.delayedRows)
+  const delayedCut = await sample(queue.rangeOf("delayed"), bounds.delayedRows)
   const sampledDelayed = sampled
-  const [due, half] = [rangeOfState(queue, "waiting", nowMs), Math.ceil(bounds.waitingRows / 2)]
-  const frontCut = yield* sample(due, half)
-  const dueCut = frontCut && (yield* sample({ ...due, start: nextKey(frontCut) }, half, true))
+  const [due, half] = [queue.rangeOf("waiting"), Math.ceil(bounds.waitingRows / 2)]
+  const frontCut = await sample(due, half)
+  const dueCut = frontCut && (await sample({ ...due, start: nextKey(frontCut) }, half, true))
 
   const [retrying, retriesDue] = [countOf(failed.delayed, !delayedCut), countOf(failed.waiting, !dueCut)]
   const retryError = [...errors].sort((a, b) => b[1] - a[1])[0]?.[0]

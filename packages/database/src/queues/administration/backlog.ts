@@ -22,6 +22,7 @@ import { shown } from "../../format/shown.ts"
 import { msOf } from "../../format/timestamps.ts"
 import { encodeValue } from "../../format/values.ts"
 import { GroupSearch } from "../../inspect/browse/GroupSearch.ts"
+import { QueueReader } from "../../inspect/browse/QueueReader.ts"
 import { queueKeyIn } from "../../inspect/browse/storedMessage.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { checkName, listedValue, type Messages, messagesOf, type Queue } from "../definitions/queue.ts"
@@ -30,7 +31,6 @@ import { clockOffsetOf } from "../stored/clockOffsetOf.ts"
 import { keyAfter, keyAt } from "../stored/keyOrder.ts"
 import type { QueueHost } from "../stored/QueueHost.ts"
 import { isRenumbered, QueueRows, type Stored, serialIn } from "../stored/QueueRows.ts"
-import { readPlan } from "./readPlan.ts"
 
 /** A message that waits, is delayed or runs. */
 export interface QueuedMessage<Value> {
@@ -273,7 +273,7 @@ async function* pagesOfState({ snapshot }: QueueHost, messages: Messages, state:
 
 async function* pagesOfGroup({ store }: QueueHost, { name }: Messages, group: string, nowMs: number): Pages {
   for (const search = new GroupSearch(name, group); !search.isDone;) {
-    const page = await readPlan(store.snapshot(), search.nextPage(nowMs))
+    const page = await search.nextPage(new QueueReader(store.snapshot(), name, nowMs))
     yield page.flatMap(({ position, state }) => {
       const key = queueKeyIn(name, position)
       return key === undefined ? [] : [[key, state] as const]
