@@ -6,9 +6,7 @@
  */
 import { argumentFollows, headBytesMax, initialBytes, majorTypes } from "./cborHeads.ts"
 import { latin1Of } from "./latin1Of.ts"
-import { addReader, firstFieldOf, onUnknownShape, shapeNameBytesMax } from "./objectShapes.ts"
-import type { ShapeField } from "./ShapeField.ts"
-import type { DecoderParts } from "./shapeReaders.ts"
+import { firstFieldOf, onUnknownShape, type ShapeField, shapeNameBytesMax } from "./objectShapes.ts"
 
 /**
  * The result for a value that the library has to decode. It is a symbol because no decoded value is one, and `typeof`
@@ -198,44 +196,30 @@ const makeDecoder = () => {
     return (view.getInt32(at + 4 * last, true) & lastMask) === words[last]
   }
 
-  const object = (size: number, depth: number): unknown => {
-    let first = firstFieldOf(size)
-    while (first !== undefined && !isNext(first)) first = first.alternative
-    if (first === undefined) return withFields({}, 0, size, depth)
-    if (first.read !== undefined) return first.read(at, end, depth)
-    at += first.length
-    const value = item(depth)
-    if (typeof value === "symbol") return notPlain
-    const values = new Array<unknown>(size)
-    values[0] = value
-    return fieldsAfter(first, values, 1, depth)
-  }
-
   /**
-   * Decodes the remaining fields along the known shapes, for as long as the names match. At a mismatch it continues
-   * with `withFields`, without decoding any byte twice.
+   * Decodes the fields along the known shapes, for as long as the names match. At a mismatch it continues with
+   * `withFields`, without decoding any byte twice.
    */
-  const fieldsAfter = (last: ShapeField, values: Array<unknown>, decoded: number, depth: number): unknown => {
-    let matched = last
-    let count = decoded
-    let field = last.next
-    while (field !== undefined) {
-      if (isNext(field)) {
-        at += field.length
-        const value = item(depth)
-        if (typeof value === "symbol") return notPlain
-        values[count++] = value
-        matched = field
-        field = field.next
-      } else field = field.alternative
-    }
-    if (matched.create !== undefined) {
-      if (matched.objectsUntilReader > 0 && --matched.objectsUntilReader === 0) addReader(parts, matched, values)
-      return matched.create(values)
-    }
+  const object = (size: number, depth: number): unknown => {
+    let field = firstFieldOf(size)
+    while (field !== undefined && !isNext(field)) field = field.alternative
+    if (field === undefined) return withFields({}, 0, size, depth)
+    const values = new Array<unknown>(size)
+    let count = 0
+    let matched: ShapeField
+    do {
+      at += field.length
+      const value = item(depth)
+      if (typeof value === "symbol") return notPlain
+      values[count++] = value
+      matched = field
+      field = field.next
+      while (field !== undefined && !isNext(field)) field = field.alternative
+    } while (field !== undefined)
+    if (matched.create !== undefined) return matched.create(values)
     const properties: Record<string, unknown> = {}
     for (let i = 0; i < count; i++) properties[matched.names[i] as string] = values[i]
-    return withFields(properties, count, values.length, depth)
+    return withFields(properties, count, size, depth)
   }
 
   /** Decodes the remaining fields of an object with `size` fields, of which `count` are already in `properties`. */
@@ -260,11 +244,6 @@ const makeDecoder = () => {
     }
     return elements
   }
-
-  const moveTo = (position: number): void => {
-    at = position
-  }
-  const parts: DecoderParts = { bytes, view, notPlain, position: () => at, moveTo, item, textAt, fieldsAfter }
 
   return decode
 }

@@ -3,13 +3,31 @@
  * field makes two shapes, and a nested object has its own shape. Shapes with the same number of fields form a prefix
  * tree of their names.
  *
- * For a new shape, only the creation of the object is compiled, as an object literal, because adding properties by
- * computed names takes several times as long. The most frequent shapes later get a compiled reader as well; see
- * shapeReaders.ts.
+ * The creation of a shape's objects is compiled as an object literal, because adding properties by computed names takes
+ * several times as long.
  */
 import { argumentFollows, majorTypes } from "./cborHeads.ts"
-import type { Create, ShapeField } from "./ShapeField.ts"
-import { compileReader, type DecoderParts } from "./shapeReaders.ts"
+
+type Create = (values: ReadonlyArray<unknown>) => object
+
+/** A field name at one position in a tree of shapes. */
+export interface ShapeField {
+  /** The length of the encoded name, including its CBOR header. */
+  readonly length: number
+  /** The encoded name as little-endian words. The last word has 0 to 3 bytes, which `lastMask` selects. */
+  readonly words: ReadonlyArray<number>
+  readonly lastMask: number
+  /**
+   * The field names of one of the shapes that contain this field. All such shapes have the same names up to this
+   * position.
+   */
+  readonly names: ReadonlyArray<string>
+  /** The next sibling in the tree: a field with another name at the same position. */
+  alternative: ShapeField | undefined
+  next: ShapeField | undefined
+  /** Builds the object from its field values. Set only on the last field of a shape. */
+  create: Create | undefined
+}
 
 export const shapeFieldsMax = 64
 export const shapeNameBytesMax = 128
@@ -32,19 +50,9 @@ const samplesToCompile = 8
  * with ever-changing names are never compiled.
  */
 const candidatesMax = 256
-/**
- * A shape gets a reader after this many objects. The number is high because the runtime must optimize each new reader,
- * and a reader saves under a microsecond per object.
- */
-export const objectsPerReader = 65_536
-/**
- * The maximum number of readers. Further shapes use the general loop. Readers are forgotten together with the shapes.
- */
-export const readersMax = 32
 
 const trees = Array.from({ length: shapeFieldsMax + 1 }, (): Pick<ShapeField, "next"> => ({ next: undefined }))
 let shapes = 0
-let readers = 0
 /** The number of samples of each shape that is not compiled yet. */
 const candidates = new Map<string, number>()
 let mayGenerateCode = true
@@ -84,7 +92,7 @@ const sample = (names: ReadonlyArray<string>): void => {
 
 export const forgetShapes = (): void => {
   for (const tree of trees) tree.next = undefined
-  shapes = readers = 0
+  shapes = 0
 }
 
 const addShape = (names: ReadonlyArray<string>): void => {
@@ -95,21 +103,6 @@ const addShape = (names: ReadonlyArray<string>): void => {
   if (last === undefined || last.create !== undefined) return
   last.create = compile(names)
   shapes += 1
-}
-
-/** Compiles a reader for the shape that ends with `last`. `values` are the field values of a sample object. */
-export const addReader = (decoder: DecoderParts, last: ShapeField, values: ReadonlyArray<unknown>): void => {
-  const fields: Array<ShapeField> = []
-  for (let field = firstFieldOf(values.length); field !== undefined;) {
-    const isOfShape = field.names[fields.length] === last.names[fields.length]
-    if (isOfShape) fields.push(field)
-    field = isOfShape ? field.next : field.alternative
-  }
-  // The shape may no longer be in the tree, because decoding a nested object can have evicted it.
-  const first = fields.at(-1) === last ? fields[0] : undefined
-  if (first === undefined || first.read !== undefined || readers === readersMax) return
-  first.read = ifAllowed(() => compileReader(decoder, fields, values))
-  readers += 1
 }
 
 /** Finds or adds the field with the name at this position. */
@@ -126,17 +119,7 @@ const fieldAfter = (parent: Pick<ShapeField, "next">, names: ReadonlyArray<strin
   const padded = Buffer.from([...head, ...text, 0, 0, 0, 0])
   const words = Array.from({ length: (length >> 2) + 1 }, (_, i) => padded.readInt32LE(4 * i))
   const lastMask = (1 << (8 * (length & 3))) - 1
-  parent.next = {
-    length,
-    words,
-    lastMask,
-    names,
-    alternative: parent.next,
-    next: undefined,
-    create: undefined,
-    objectsUntilReader: objectsPerReader,
-    read: undefined
-  }
+  parent.next = { length, words, lastMask, names, alternative: parent.next, next: undefined, create: undefined }
   return parent.next
 }
 
@@ -144,12 +127,8 @@ const compile = (names: ReadonlyArray<string>): Create | undefined => {
   // This is safe from code injection: only the names enter the code, and a JSON string is a valid JavaScript string
   // literal, even with U+2028 or a lone surrogate.
   const fields = names.map((name, i) => `${JSON.stringify(name)}:values[${i}]`)
-  return ifAllowed(() => new Function("values", `return{${fields.join(",")}}`) as Create)
-}
-
-const ifAllowed = <Code>(generate: () => Code): Code | undefined => {
   try {
-    return mayGenerateCode ? generate() : undefined
+    return new Function("values", `return{${fields.join(",")}}`) as Create
   } catch {
     // A content security policy or a runtime flag forbids generating code. The error differs between runtimes, so any
     // error is caught. Decoding also works without compiled shapes.

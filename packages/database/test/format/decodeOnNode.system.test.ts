@@ -19,8 +19,8 @@ test.skipIf(Bun.which("node") === null)("a decoded string does not keep its long
 })
 
 test.skipIf(Bun.which("node") === null)(
-  "rows are decoded without a warning where code generation is forbidden",
+  "rows are decoded without a warning where code generation is forbidden, and it is tried only once",
   async () => {
-    expect(await run("--disallow-code-generation-from-strings")).toMatchObject({ isCompiled: false })
+    expect(await run("--disallow-code-generation-from-strings")).toMatchObject({ attempts: 1, isCompiled: false })
   }
 )
