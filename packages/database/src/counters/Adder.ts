@@ -95,9 +95,12 @@ export class Adder {
       seal()
       permit.begin()
       if (this.writes.snapshots !== undefined) await this.writes.snapshots
-      // Read without a lock. A lock is worth its extra request only if another process writes the counter concurrently,
-      // and in that case the retry takes the lock.
-      return this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))
+      // Read without a lock. A lock is worth its extra request only if another process writes the counter concurrently
+      // and the store has no turns. In that case the retry takes the lock.
+      return this.store.transaction((txn) => {
+        txn.announceWrite()
+        return changeCounter(txn, txn.get, batch.sum)
+      })
     }
     this.waiting.set(id, batch)
     resolve(this.writes.run(batch.space, id, write).finally(seal))

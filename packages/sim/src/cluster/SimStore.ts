@@ -22,6 +22,7 @@ import {
   encode,
   hasFeature,
   metapb,
+  PLAIN_STORE_FEATURES,
   StoreFeature,
   type StoreId,
   services as wireServices
@@ -202,7 +203,7 @@ export class SimStore {
   private announcedFeatures(): number | undefined {
     if (this.kind === undefined) return undefined
     const features = featuresOfKind[this.kind]
-    return this.localTso() === undefined ? features & StoreFeature.read : features
+    return this.localTso() === undefined ? features & PLAIN_STORE_FEATURES : features
   }
   private onRequest(request: object): void {
     // Clients must not set `takesTimestamp` unless the store has announced the feature. TiKV would ignore the

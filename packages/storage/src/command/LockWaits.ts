@@ -130,6 +130,7 @@ export class LockWaits {
         Effect.asVoid
       )
     )
+    if (wait.isTurn === true && queue.isFree) this.releaseOldest(queue, one)
   }
 
   private report(one: Waiting): void {
@@ -161,11 +162,22 @@ export class LockWaits {
     }
   }
 
+  /** True if requests wait for a key whose lock was removed. */
+  isFree(key: Uint8Array): boolean {
+    return this.waiting.size > 0 && this.queues.get(mapKey(key))?.isFree === true
+  }
+
+  /** Wakes the next request of such a key, without the delay of `freeMsMax`. */
+  wakeNext(key: Uint8Array): void {
+    const queue = this.queues.get(mapKey(key))
+    if (queue?.isFree === true) this.releaseOldest(queue)
+  }
+
   private queueOf({ holders, key }: Wait): Queue {
     const name = mapKey(key)
     const found = this.queues.get(name)
     if (found !== undefined) {
-      this.setHolders(found, holders)
+      if (holders.length > 0) this.setHolders(found, holders)
       return found
     }
     const queue: Queue = { key: name, waiting: new Set(), holders, isFree: false }
@@ -173,11 +185,12 @@ export class LockWaits {
     return queue
   }
 
-  private releaseOldest(queue: Queue): void {
+  private releaseOldest(queue: Queue, except?: Waiting): void {
     queue.isFree = true
     const observers: Array<Waiting> = []
     let oldest: Waiting | undefined
     for (const one of queue.waiting) {
+      if (one === except) continue
       if (one.wait.isObserver === true) observers.push(one)
       else if (oldest === undefined || one.wait.startTs < oldest.wait.startTs) oldest = one
     }
@@ -245,8 +258,9 @@ export class LockWaits {
   }
 }
 
-const entriesOf = ({ holders, isObserver, resourceGroupTag, startTs, userKey }: Wait): ReadonlyArray<WaitForEntry> => {
-  if (isObserver === true) return []
+const entriesOf = (wait: Wait): ReadonlyArray<WaitForEntry> => {
+  const { holders, resourceGroupTag, startTs, userKey } = wait
+  if (wait.isObserver === true || wait.isTurn === true) return []
   const keyHash = fingerprint64(userKey)
   return holders.map((holderTs) =>
     deadlock.WaitForEntry.create({ txn: startTs, waitForTxn: holderTs, keyHash, key: userKey, resourceGroupTag })

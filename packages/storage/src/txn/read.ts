@@ -2,7 +2,7 @@
  * KvRead is a ReefKV extension that reads keys, a range, and the rows that index entries point to, all in one
  * synchronous step. It returns the same data as KvGet and KvScan at the same timestamp. It never waits. Instead it
  * omits anything that is locked, is being committed, is too large, or is not under a lease of this store, and the
- * client reads that with the other commands.
+ * client reads that with the other commands. A read that asks for a turn waits before this command (runner/TurnCalls.ts).
  *
  * The store can obtain the timestamp for the client. Simply reading the newest state would not be equivalent, because a
  * commit with a calculated timestamp can still arrive, and be ordered before data that the client has already seen on
@@ -57,33 +57,21 @@ export const kvRead: Command<kvrpcpb.ReadRequest, kvrpcpb.ReadResponse> = {
   needs: (request) => {
     const { keys, rowPrefix } = request
     const rows = rowPrefix.length === 0 ? [] : [{ start: rowPrefix, end: prefixEnd(rowPrefix) }]
-    // A client may delay the writers of only those keys that it could lock.
+    // A client may take or end a turn only at a key that it could lock.
     const limitReserved: Needs["limitReserved"] = (mayWrite) => {
-      request.takesTurn &&= mayWrite({ keys })
+      request.takesTurn &&= mayWrite({ keys: keys.slice(0, 1) })
+      request.endsTurn &&= mayWrite({ keys })
     }
     return { right: "read", keys, ranges: [...rangesOf(request), ...rows], limitReserved }
   },
   shown: (request, reply) => ({ keys: [...request.keys, ...rowKeysOf(request, reply)], ranges: rangesOf(request) }),
   regionError: (regionError) => ReadResponse.create({ regionError }),
   refused: (abort) => failed(KeyError.create({ abort })),
-  plan: (request, env, reservation) => {
-    if (request.endsTurn) return { type: "lease", declined, reply: () => declined, endedTurn: request.version }
-    return {
-      type: "lease",
-      declined,
-      reply: (store) => orKeyError(() => answer(request, env, store, reservation), failed),
-      turn: request.takesTurn ? turnOf(request, env) : undefined
-    }
-  }
-}
-
-/** An embedded store offers no turns, because the writes of its own process would not wait for them. */
-const turnOf = ({ keys: [key], version }: kvrpcpb.ReadRequest, env: Environment) =>
-  key === undefined || version !== 0n || env.lastTimestamp !== undefined ? undefined : { key, accept }
-
-const accept = (reply: kvrpcpb.ReadResponse): bigint => {
-  if (reply.version !== 0n) reply.hasTurn = true
-  return reply.version
+  plan: (request, env, reservation) => ({
+    type: "lease",
+    declined,
+    reply: (store) => orKeyError(() => answer(request, env, store, reservation), failed)
+  })
 }
 
 const rangesOf = (request: kvrpcpb.ReadRequest): ReadonlyArray<KeyRange> =>
@@ -138,7 +126,8 @@ const answer = (
     absent: [],
     cut: undefined,
     takenTs: 0n,
-    hasTurn: false
+    hasTurn: false,
+    waitedMs: 0
   }
   // The most common read has its own function, so that V8 does not compile the code of all other reads into it.
   if (limit === 0 && keys.length === 1 && rowPrefix.length === 0 && version !== TIMESTAMP_MAX)

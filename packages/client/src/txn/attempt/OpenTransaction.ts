@@ -342,7 +342,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       this.recordedReads().readSet.addKey(key, value)
   }
   announceWrite(): void {
-    this.turn = Turn.of(this)
+    this.turn ??= Turn.of(this)
     this.start.turn = this.turn
   }
   private get mayPresume(): boolean {

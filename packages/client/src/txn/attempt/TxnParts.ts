@@ -12,6 +12,7 @@ import { SpareTimestamps } from "../requests/SpareTimestamps.ts"
 import { TxnRequests } from "../requests/TxnRequests.ts"
 import { RerunQueue } from "../retries/RerunQueue.ts"
 import type { SharedLocks } from "../retries/SharedRerunLock.ts"
+import { BusyKeys } from "../turns/BusyKeys.ts"
 
 export class TxnParts extends TxnRequests {
   readonly kept: KeptVersions
@@ -22,6 +23,7 @@ export class TxnParts extends TxnRequests {
   readonly commits = new KeyQueue()
   readonly reruns = new RerunQueue()
   readonly sharedLocks: SharedLocks = new Map()
+  readonly busyKeys = new BusyKeys()
   readonly spares = new SpareTimestamps()
   /** Orders the bodies that request the same key as their first lock. */
   readonly firstLocks = new KeyQueue()

@@ -19,13 +19,17 @@ export interface Lookup {
   readonly rowPrefix?: Uint8Array | undefined
   /** Lets a store in this process end its answer at this size. Other stores always get a limit. */
   readonly pageLimit?: kvrpcpb.PageLimit | undefined
-  /** Waits for the turn at the first key, or ends it. See storage/src/command/Turns.ts. */
+  /** Waits for the turn at the first key, or ends it. See turns/Turn.ts. */
   readonly turn?: "take" | "end" | undefined
+  readonly turnWaitMs?: number | undefined
 }
 
 /** Lets the first read of a transaction wait for a turn (turns/Turn.ts). */
 export interface FirstReadTurn {
-  /** Returns the lookup to send instead of the first read. */
+  /**
+   * Must see the first read before the transaction has a timestamp, also in an embedded store. If the result has `turn`,
+   * it must be sent as a request without a timestamp, whichever features its store has.
+   */
   ask(read: Lookup): Lookup
   onReply(read: Lookup, reply: kvrpcpb.ReadResponse): void
 }
@@ -68,7 +72,7 @@ const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V
 
 const requestOf = (
   codec: KeyCodec,
-  { keys, page, rowPrefix, turn }: Lookup,
+  { keys, page, rowPrefix, turn, turnWaitMs }: Lookup,
   at: ReadPoint,
   region: typeof inV1,
   pageLimit?: kvrpcpb.PageLimit
@@ -87,6 +91,7 @@ const requestOf = (
     rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix),
     page: pageLimit,
     takesTurn: turn === "take",
+    turnWaitMs: turnWaitMs ?? 0,
     endsTurn: turn === "end"
   }
 }

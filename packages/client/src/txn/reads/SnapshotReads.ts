@@ -151,7 +151,7 @@ export class SnapshotReads {
 
   /** Runs a KvRead lookup synchronously. Returns undefined in the same cases as `getNow`. */
   lookUpNow(lookup: Lookup): LookedUp | undefined {
-    const ts = this.isInProcess ? this.timestampNow() : undefined
+    const ts = this.isInProcess && !this.wantsTurn(lookup) ? this.timestampNow() : undefined
     return ts === undefined ? undefined : this.accept(lookup, lookUpNow(this.parts.routing, lookup, this.pointAt(ts)))
   }
 
@@ -255,7 +255,13 @@ export class SnapshotReads {
   }
 
   private mayReadFirst(read: Lookup): boolean {
-    return this.ts.allowsFirstRead && !this.isReplicaRead && isOffered(this.parts.routing, read)
+    return (
+      this.wantsTurn(read) || (this.ts.allowsFirstRead && !this.isReplicaRead && isOffered(this.parts.routing, read))
+    )
+  }
+
+  private wantsTurn(read: Lookup): boolean {
+    return this.ts.turn !== undefined && this.ts.allowsFirstRead && this.ts.turn.ask(read).turn !== undefined
   }
 
   private pointAt(ts: bigint): ReadPoint {

@@ -95,7 +95,9 @@ export const sendFirstRead = <A>(
 ): (() => void) => {
   const { codec, pd, runner } = routing
   const lookup = ts.turn?.ask(read) ?? read
-  const command = { ...lookupCommand(codec, lookup, withoutTimestamp, pageLimitOf(routing)), extension }
+  const plain = lookupCommand(codec, lookup, withoutTimestamp, pageLimitOf(routing))
+  // For a turn, any store obtains the timestamp.
+  const command = lookup.turn === undefined ? { ...plain, extension } : plain
   ts.beginFirstRead()
   const cancel = runner.sendCancellable<TxnReply<"read">>(command, (runner.nowMs() + deadlineMs) / 2, {
     onReply: ({ value }, region) => {

@@ -55,6 +55,8 @@ const storeRow = (
 ): Promise<void> => {
   const store = (final: PackedRow, rest: Mode): Promise<void> =>
     mode === "insert" ? insertRow(writer, txn, shape, final, ttlMs) : putRow(writer, txn, shape, rest, final, ttlMs)
+  // In this mode, the first read is that of the stored row.
+  if (mode === "put" && writer.isDirect) txn.announceWrite()
   if (row.merge === undefined && areFinal(writer.definition, shape)) return store(row, mode)
   // `finalRows` has already compared its result with the stored row, so that result only replaces it.
   return finalRows(writer, txn, shape, [row], mode).then(([final = row]) => store(final, "replace"))

@@ -66,7 +66,7 @@ const requestMetrics = ({ storage, times }: StatusSource): ReadonlyArray<Family>
       "How long requests waited for the locks of transactions, in seconds.",
       waits.locks
     ),
-    gauge("reefkv_lock_waits", "Requests that wait for the locks of transactions.", lockWaits),
+    gauge("reefkv_lock_waits", "Requests that wait for the locks or turns of transactions.", lockWaits),
     gauge("reefkv_raw_long_scans", "Running scans and checksums that need more than one event-loop tick.", slicedReads),
     gauge("reefkv_raw_latched_keys", "Keys on which atomic commands hold a latch.", latchedKeys),
     counter(
