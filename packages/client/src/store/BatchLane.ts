@@ -4,14 +4,12 @@
  * A request is queued until the end of the current event-loop tick. Then all queued requests are sent in
  * messages of up to `batchMax`, and are in flight until their responses arrive. While the transport's buffer is full,
  * the queue waits for `writable`. When the stream ends, all queued and sent requests fail with `onLost`, and the next
- * request opens a new stream. Under load, writes may wait a moment longer (WriteRounds.ts). This is the client's hot
- * path, so it uses no Effect.
+ * request opens a new stream. This is the client's hot path, so it uses no Effect.
  */
 
 import { drainOptions, type GrpcChannel, GrpcCode, GrpcError, RECEIVE_BYTES_MAX, type RequestStream } from "@reefkv/rpc"
-import { asksForOnePhase, lastAcceptedIdIn, requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
+import { lastAcceptedIdIn, requestBytes, requestTooLarge, services, type tikvpb } from "@reefkv/wire"
 import type { Defer } from "../time/Defer.ts"
-import type { RoundLane, WriteRounds } from "./WriteRounds.ts"
 
 export type BatchedRequest = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>
 export type BatchedReply = NonNullable<tikvpb.BatchCommandsResponse_Response["cmd"]>
@@ -60,21 +58,11 @@ const messageBytesMax = 1024 * 1024
  */
 const requestBytesMax = RECEIVE_BYTES_MAX - 2 * messageBytesMax
 
-/**
- * Returns true for the writes that may wait for a round (WriteRounds.ts): those of which a caller has only one in
- * flight. A batch or a two-phase commit sends many requests, which must not wait for each other.
- */
-const isGathered = ({ request }: Ticket): boolean =>
-  request.case === "rawPut" ||
-  request.case === "rawDelete" ||
-  (request.case === "prewrite" && asksForOnePhase(request.value))
-
-export class BatchLane implements Lane, RoundLane {
+export class BatchLane implements Lane {
   private readonly channel: Pick<GrpcChannel, "bidi">
   private readonly defer: Defer
   private readonly batchMax: number
   private readonly drains: boolean
-  private readonly rounds: WriteRounds
   private queue: Array<Ticket> = []
   private readonly inFlight = new Map<number, Ticket>()
   private stream: RequestStream<tikvpb.BatchCommandsRequest> | undefined
@@ -89,10 +77,6 @@ export class BatchLane implements Lane, RoundLane {
   private lastAcceptedId = Number.POSITIVE_INFINITY
   heard = 0
   features = 0
-  queuedWrites = 0
-  awaitedWrites = 0
-  /** Writes up to this id do not count in `awaitedWrites`. */
-  private lastLateId = 0
   /** While the transport is full, withdrawn requests are removed from the queue when it reaches this length. */
   private sweepAt = sweepMin
 
@@ -100,12 +84,11 @@ export class BatchLane implements Lane, RoundLane {
    * `drains` is true for a ReefKV store, which is asked to report the requests that it has accepted before it ends the
    * stream.
    */
-  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, rounds: WriteRounds, drains = true) {
+  constructor(channel: BatchLane["channel"], defer: Defer, batchMax: number, drains = true) {
     this.drains = drains
     this.channel = channel
     this.defer = defer
     this.batchMax = batchMax
-    this.rounds = rounds
   }
 
   get waiting(): number {
@@ -118,7 +101,6 @@ export class BatchLane implements Lane, RoundLane {
       this.sweepAt = Math.max(sweepMin, 2 * this.queue.length)
     }
     this.queue.push(ticket)
-    if (!this.full && isGathered(ticket) && this.queuedWrites++ === 0) this.rounds.join(this)
     if (!this.flushing && !this.full) {
       this.flushing = true
       this.defer(this.onLoopTickEnd)
@@ -127,18 +109,7 @@ export class BatchLane implements Lane, RoundLane {
 
   withdraw(ticket: Ticket): boolean {
     ticket.waiter = undefined
-    return this.takeOutOfFlight(ticket) && ticket.id <= this.lastAcceptedId
-  }
-
-  giveUpWaiting(): void {
-    this.lastLateId = this.lastId
-    this.awaitedWrites = 0
-  }
-
-  private takeOutOfFlight(ticket: Ticket): boolean {
-    if (!this.inFlight.delete(ticket.id)) return false
-    if (ticket.id > this.lastLateId && isGathered(ticket)) this.awaitedWrites--
-    return true
+    return this.inFlight.delete(ticket.id) && ticket.id <= this.lastAcceptedId
   }
 
   /** Fails all requests with `onLost`. The next request opens a new stream. */
@@ -161,12 +132,10 @@ export class BatchLane implements Lane, RoundLane {
 
   private readonly onLoopTickEnd = (): void => {
     this.flushing = false
-    if (this.queuedWrites === this.queue.length && !this.closed) this.rounds.flushWhenDue()
-    else this.flush()
+    this.flush()
   }
 
-  flush(): void {
-    this.queuedWrites = 0
+  private flush(): void {
     if (this.closed) {
       this.onEnded(undefined)
       return
@@ -188,7 +157,6 @@ export class BatchLane implements Lane, RoundLane {
         }
         ticket.id = ++this.lastId
         this.inFlight.set(ticket.id, ticket)
-        if (isGathered(ticket)) this.awaitedWrites++
         requests.push({ cmd: ticket.request })
         requestIds.push(ticket.id)
         bytes += size
@@ -239,10 +207,9 @@ export class BatchLane implements Lane, RoundLane {
       const ticket = this.inFlight.get(id)
       // The request was withdrawn, or the store answered it twice.
       if (ticket === undefined) continue
-      this.takeOutOfFlight(ticket)
+      this.inFlight.delete(id)
       ticket.waiter?.onReply(responses[i]?.cmd)
     }
-    this.rounds.onWritesEnded()
   }
 
   private onEnded(error: GrpcError | undefined): void {
@@ -255,8 +222,6 @@ export class BatchLane implements Lane, RoundLane {
     const unsent = this.queue
     this.inFlight.clear()
     this.queue = []
-    this.queuedWrites = 0
-    this.giveUpWaiting()
     for (const ticket of sent) ticket.waiter?.onLost(error, ticket.id <= lastAcceptedId)
     for (const ticket of unsent) ticket.waiter?.onLost(error, false)
   }

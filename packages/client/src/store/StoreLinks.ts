@@ -9,7 +9,6 @@ import { isNotConnected } from "../contract/grpcTexts.ts"
 import type { Defer } from "../time/Defer.ts"
 import { BatchLane, type Lane } from "./BatchLane.ts"
 import { grpcCall, grpcFeed, type OpenFeed, type StoreCall } from "./StoreCall.ts"
-import type { WriteRounds } from "./WriteRounds.ts"
 
 export interface StoreConnection {
   readonly storeId: StoreId
@@ -53,7 +52,6 @@ export class StoreLinks {
   private readonly options: {
     readonly defer: Defer
     readonly batchMax: number
-    readonly rounds: WriteRounds
     readonly drains: boolean
     /** Opens one more channel to the store. */
     readonly openChannel: Effect.Effect<Channel, never, Scope.Scope>
@@ -129,8 +127,8 @@ export class StoreLinks {
   }
 
   private addRoute({ address, storeId }: Target, channels: ReadonlyArray<Channel>): StoreConnection {
-    const { batchMax, defer, drains, rounds } = this.options
-    const lanes = channels.map((channel) => new BatchLane(channel, defer, batchMax, rounds, drains))
+    const { batchMax, defer, drains } = this.options
+    const lanes = channels.map((channel) => new BatchLane(channel, defer, batchMax, drains))
     const first = lanes[0] as BatchLane
     const lane = (): Lane => {
       let least = first

@@ -24,7 +24,6 @@ import type { Defer } from "../time/Defer.ts"
 import { monotonicMs } from "../time/monotonicMs.ts"
 import { Detours } from "./Detours.ts"
 import { type StoreConnection, StoreLinks } from "./StoreLinks.ts"
-import { WriteRounds } from "./WriteRounds.ts"
 
 /**
  * The interval and the timeout of keepalive pings on a connection with open calls. A store that vanishes without
@@ -122,10 +121,6 @@ export const makeStores = Effect.fnUntraced(function* (
   /** Open requests to the scheduler, with the callers that wait for them. */
   const resolving = new Map<StoreId, Waiting>()
   const defer = afterInput(options.defer, () => monotonicMs(clock))
-  const rounds = new WriteRounds(defer, (ms, task) => {
-    const timer = options.fork(Effect.map(Effect.sleep(ms), () => defer(task)))
-    return () => timer.interruptUnsafe()
-  })
 
   const connect = Effect.fnUntraced(function* (storeId: StoreId, address: string): Effect.fn.Return<Entry> {
     const own = yield* Scope.fork(scope)
@@ -140,7 +135,7 @@ export const makeStores = Effect.fnUntraced(function* (
     const channels: Array<GrpcChannel> = []
     for (let i = 0; i < options.connectionsPerStore; i++) channels.push(yield* Scope.provide(openChannel, own))
     const drains = isKnownToHave({ pd }, "drainNotices")
-    const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, drains, openChannel, rounds })
+    const links = new StoreLinks({ storeId, address }, channels, { ...options, defer, drains, openChannel })
     // Finalizers run in reverse order: fail all requests of the lanes before the channels cancel their streams.
     yield* Scope.addFinalizer(
       own,

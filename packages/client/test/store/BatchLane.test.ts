@@ -4,28 +4,14 @@ import { describe, expect, test } from "bun:test"
 import { type GrpcChannel, GrpcCode, GrpcError, type StreamListener } from "@reefkv/rpc"
 import { drainNotice, kvrpcpb, type tikvpb } from "@reefkv/wire"
 import { BatchLane, type BatchWaiter, type Ticket } from "../../src/store/BatchLane.ts"
-import { roundWaitMsMax, roundWritesMax, roundWritesMin, WriteRounds } from "../../src/store/WriteRounds.ts"
 
 interface FakeStream {
   readonly sent: Array<tikvpb.BatchCommandsRequest>
   readonly listener: StreamListener<tikvpb.BatchCommandsResponse>
 }
 
-/** What the lanes of one client share: the turns of the event loop, the timers and the rounds. */
-const makeClient = () => {
+const setUp = (batchMax = 4) => {
   const tasks: Array<() => void> = []
-  const timers = new Map<() => void, number>()
-  const rounds = new WriteRounds(
-    (task) => void tasks.push(task),
-    (ms, task) => {
-      timers.set(task, ms)
-      return () => void timers.delete(task)
-    }
-  )
-  return { tasks, timers, rounds }
-}
-
-const setUp = (batchMax = 4, { rounds, tasks } = makeClient()) => {
   const streams: Array<FakeStream> = []
   const state = { room: true }
   const channel = {
@@ -44,7 +30,7 @@ const setUp = (batchMax = 4, { rounds, tasks } = makeClient()) => {
       }
     }
   } as unknown as GrpcChannel
-  const lane = new BatchLane(channel, (task) => void tasks.push(task), batchMax, rounds)
+  const lane = new BatchLane(channel, (task) => void tasks.push(task), batchMax)
   const log: Array<string> = []
   const send = (name: string): Ticket => {
     const waiter: BatchWaiter = {
@@ -219,122 +205,27 @@ describe("a lane", () => {
   })
 })
 
-describe("the writes of one client to three stores", () => {
-  const setUpThree = (inFlightEach: number) => {
-    const client = makeClient()
-    const stores = [0, 1, 2].map(() => setUp(1_000, client))
-    const turn = () => {
-      while (client.tasks.length > 0) stores[0].turn()
-    }
-    const put = (...counts: ReadonlyArray<number>) => {
-      for (const [at, count] of counts.entries()) {
-        for (let i = 0; i < count; i++) {
-          const request = { case: "rawPut", value: kvrpcpb.RawPutRequest.create() } as const
-          stores[at].lane.send({ waiter: { onReply: () => {}, onLost: () => {} }, request, id: 0 })
-        }
-      }
-      turn()
-    }
-    const answer = (at: number) => {
-      const { reply, streams } = stores[at]
-      reply(streams[0], ...streams[0].sent.flatMap(({ requestIds }) => requestIds))
-    }
-    /** For each store, the number of requests in each message. */
-    const sizes = () => stores.map(({ messages }) => messages()?.map(({ length }) => length) ?? [])
-    put(inFlightEach, inFlightEach, inFlightEach)
-    return { stores, timers: client.timers, put, answer, sizes, turn }
-  }
-
-  test("wait until most writes in flight are answered, and then share one message to each store", () => {
-    const { answer, put, sizes, timers } = setUpThree(21)
-    answer(0)
-    put(7, 7, 7)
-    expect(sizes().flat()).toEqual([21, 21, 21])
-    answer(1)
-    put(7, 7, 7)
-    expect(sizes().flat()).toEqual([21, 14, 21, 14, 21, 14])
-    expect(timers.size).toBe(0)
-  })
-
-  test("are sent when the answers come, even if those bring no new writes", () => {
-    const { answer, put, sizes, turn } = setUpThree(21)
-    put(1)
-    for (const at of [0, 1, 2]) answer(at)
-    turn()
-    expect(sizes()[0]).toEqual([21, 1])
-  })
-
-  test("wait for a store that does not answer only once, and for a bounded time", () => {
-    const { put, sizes, timers } = setUpThree(21)
-    put(1)
-    expect([...timers.values()]).toEqual([roundWaitMsMax])
-    for (const task of [...timers.keys()]) task()
-    put(1)
-    expect(sizes()[0]).toEqual([21, 1, 1])
-  })
-
-  test("do not wait if they are few or many, or go to one store", () => {
-    const few = setUpThree(Math.floor((roundWritesMin - 2) / 3))
-    few.put(1)
-    const many = setUpThree(roundWritesMax)
-    many.put(roundWritesMax)
-    const one = setUpThree(0)
-    one.put(64)
-    one.put(1)
-    for (const { sizes, timers } of [few, many, one]) expect([sizes()[0].length, timers.size]).toEqual([2, 0])
-  })
-
-  test("wait if they commit in one phase, but not as a part of a larger commit", () => {
-    const { sizes, stores, turn } = setUpThree(21)
-    const prewrite = (tryOnePc: boolean) => {
-      const request = { case: "prewrite", value: kvrpcpb.PrewriteRequest.create({ tryOnePc }) } as const
-      stores[0].lane.send({ waiter: { onReply: () => {}, onLost: () => {} }, request, id: 0 })
-      turn()
-      return sizes()[0]
-    }
-    expect(prewrite(true)).toEqual([21])
-    expect(prewrite(false)).toEqual([21, 2])
-  })
-
-  test("do not wait for writes that were lost with their stream", () => {
-    const { answer, put, sizes, stores } = setUpThree(21)
-    stores[1].lane.close()
-    stores[2].lane.close()
-    answer(0)
-    put(1)
-    expect(sizes()[0]).toEqual([21, 1])
-  })
-
-  test("do not hold up a read", () => {
-    const { put, sizes, stores, turn } = setUpThree(21)
-    put(1)
-    stores[0].send("r")
-    turn()
-    expect(sizes()[0]).toEqual([21, 2])
-  })
-})
-
 test("after a drain notice nothing more is sent, and only accepted requests count as sent", () => {
-  const { lane, log, send, streams } = setUp()
+  const { log, send, streams, turn } = setUp()
   send("accepted")
   send("late")
-  lane.flush()
+  turn()
   streams[0].listener.message(drainNotice(1))
   send("queued")
   streams[0].listener.writable()
-  lane.flush()
+  turn()
   expect(streams[0].sent).toHaveLength(1)
   streams[0].listener.ended(undefined)
   send("on the next stream")
-  lane.flush()
+  turn()
   streams[1].listener.ended(undefined)
   expect(log).toEqual(["accepted lost, sent", "late lost", "queued lost", "on the next stream lost, sent"])
 })
 
 test("a request that is withdrawn after a drain notice counts as sent if the store has accepted it", () => {
-  const { lane, send, streams } = setUp()
+  const { lane, send, streams, turn } = setUp()
   const tickets = [send("accepted"), send("late")]
-  lane.flush()
+  turn()
   streams[0].listener.message(drainNotice(1))
   expect(tickets.map((ticket) => lane.withdraw(ticket))).toEqual([true, false])
 })

@@ -5,7 +5,6 @@ import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
 import { Detours } from "../../src/store/Detours.ts"
 import { StoreLinks } from "../../src/store/StoreLinks.ts"
-import { WriteRounds } from "../../src/store/WriteRounds.ts"
 
 /** `open` has the ways that work: "1" directly to store 1, "2>1" through store 2. */
 const withWays = (name, ways, body) =>
@@ -97,7 +96,6 @@ test.each([
     const links = new StoreLinks({ storeId: 1, address: "one" }, [channel], {
       defer: queueMicrotask,
       batchMax: 1,
-      rounds: new WriteRounds(queueMicrotask, () => () => {}),
       drains: true,
       openChannel
     })

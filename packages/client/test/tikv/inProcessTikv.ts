@@ -16,7 +16,6 @@ import { type PdClient, pdClientOver } from "../../src/pd/PdClient.ts"
 import { forServers } from "../../src/pd/pdRecords.ts"
 import { StoreLinks } from "../../src/store/StoreLinks.ts"
 import type { Stores } from "../../src/store/Stores.ts"
-import { WriteRounds } from "../../src/store/WriteRounds.ts"
 // The client loads these at their first use, and virtual time would run on while their files are read.
 import "../../src/txn/gc/tikv/collect.ts"
 import "../../src/txn/history/tikv/ReadBarriers.ts"
@@ -110,7 +109,6 @@ export const inProcessTikv = Effect.fnUntraced(function* (
       defer,
       batchMax: 128,
       drains: false,
-      rounds: new WriteRounds(defer, setTimer),
       openChannel: Effect.succeed(channel)
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => links.close()))
