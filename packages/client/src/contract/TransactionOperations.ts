@@ -38,6 +38,11 @@ export interface TransactionOperations {
   /** Announces that the transaction will write the key that it reads first. Such transactions take turns in the store. */
   announceWrite(): void
   /**
+   * If this attempt ends in a conflict, the function runs again without a wait or a rerun lock. It is for a function that
+   * then writes other keys. The caller must limit how many attempts ask for it.
+   */
+  retryAtOnce(): void
+  /**
    * Fails the transaction with `error`, and writes nothing. Has no effect once its function has ended.
    * @internal The published declarations cannot name `KvError`, which needs Effect.
    */

@@ -110,6 +110,9 @@ export class PromisedTransaction implements StoreTransaction {
   recordRead(key: Uint8Array, value: Uint8Array | undefined): void {
     this.txn.recordRead(key, value)
   }
+  retryAtOnce(): void {
+    this.txn.retryAtOnce()
+  }
   announceWrite(): void {
     this.txn.announceWrite()
   }

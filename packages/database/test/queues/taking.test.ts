@@ -47,6 +47,24 @@ test.each([{}, { priority: 1 }])("four consumers seldom want the same message: %
   expect(processes.reduce((sum, { cost }) => sum + cost.runs, 0)).toBeLessThan(360)
 })
 
+test("a slow consumer stops watching a backlog whose takes are mostly those of another consumer", async () => {
+  const signals: Array<AbortSignal> = []
+  const watch = (options) => {
+    signals.push(options.signal)
+    return world().store.watch(options)
+  }
+  world()
+    .process({}, { watch })
+    .in(work)
+    .consume(() => pause(80))
+  record(1)
+  await pause(100)
+  await sendAll(numbered(120))
+  await pause(100)
+  // The first watch is that of the lanes, which never ends.
+  expect(signals.map(({ aborted }) => aborted)).toEqual([false, true])
+})
+
 test("a pause holds a backlog after the running job, and resume wakes the consumer", async () => {
   await sendAll(numbered(2))
   await sendAll(["grouped"], { group: "a" })

@@ -62,6 +62,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   isOpen = true
   /** True if this attempt inserts keys without first reading whether they exist. See `presumeAbsence`. */
   isPresuming = false
+  /** See `retryAtOnce`. */
+  retriesAtOnce = false
   /** Why the client has given the transaction up while its body was running. */
   abandoned: KvError | undefined
   commitLimits: ReadonlyArray<CommitLimit> = []
@@ -340,6 +342,9 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   recordRead(key: Uint8Array, value: Uint8Array | undefined): void {
     if (this.isolation === "serializable" && this.writes.find(key) === undefined)
       this.recordedReads().readSet.addKey(key, value)
+  }
+  retryAtOnce(): void {
+    this.retriesAtOnce = this.rerunLock === undefined && this.sharedLock === undefined && !isLastAttempt(this.call)
   }
   announceWrite(): void {
     this.turn ??= Turn.of(this)

@@ -112,7 +112,7 @@ export class Attempts<A, E, R> {
   private runAgain(lost: OpenTransaction, error: KvError): Rest<A, E, R> {
     const { attemptsMax, contention } = this.call
     const next = Effect.callback<A, E | KvError, R>((resume) => this.begin(resume))
-    if (lost.isPresuming || lost.turn?.retriesAtOnce === true) return next
+    if (lost.isPresuming || lost.retriesAtOnce || lost.turn?.retriesAtOnce === true) return next
     this.reruns ??= new Reruns(this.parts, this.clearLocks, this.call)
     this.reruns.onLost(lost, error)
     if (contention.attempts === attemptsMax) return Exit.fail(contention.named(error))

@@ -17,7 +17,10 @@ import type { HeadsView } from "../taking/Heads.ts"
 import type { Batch } from "../taking/Taker.ts"
 import type { Changes } from "../taking/TakeState.ts"
 
-/** A watch ends after this many takes in a row have not needed it. */
+/**
+ * A watch ends after this many takes in a row have not needed it. The takes of other consumers count too, because the
+ * watch delivers their writes. They are recognized as commits that delete a row.
+ */
 const busyTakesMax = 64
 /**
  * A consumer whose groups are at their concurrency limit ignores changes for a while. A freed slot usually goes to the
@@ -49,6 +52,14 @@ interface Put {
   readonly revision: bigint | undefined
 }
 
+interface Watch {
+  readonly ending: AbortController
+  /** Both counts start again when a take needs the watch. */
+  ownTakes: number
+  reportedTakes: number
+  lastRevision: bigint | undefined
+}
+
 const isSeenAt = (timestamp: bigint, { revision }: Put): boolean => revision !== undefined && revision <= timestamp
 
 const noChanges = (): Changes => ({ added: new Map(), freed: new Set(), hasGap: false })
@@ -61,10 +72,9 @@ export class QueueWatch {
   private alarm: Alarm
   /** An alarm that only `ring` triggers, and not changes in the store. */
   private readonly ownAlarm: Alarm
-  private readonly watches = new Map<Part, { readonly ending: AbortController; neededAt: number }>()
+  private readonly watches = new Map<Part, Watch>()
   private isPaused = false
   private isEnded = false
-  private takes = 0
   private blockedTakes = 0
   private changes = noChanges()
   /**
@@ -95,15 +105,16 @@ export class QueueWatch {
    * messages, or when a paused queue resumes. Spurious wake-ups are possible.
    */
   async next({ isBlocked, isPaused, nextMs, taken }: TakeResult, takeMs: number): Promise<void> {
-    this.takes += 1
+    for (const one of this.watches.values()) one.ownTakes += 1
     const { unchecked = [] } = this
     this.unchecked = undefined
     if (taken.length > 0) this.leases = taken.map(({ key, message }) => ({ key, timestamp: message.lease.taken }))
     if (nextMs > 0 && !isPaused && unchecked.some((put) => this.needsTake(put))) this.alarm.ring()
     if (nextMs > 0) this.need(isPaused ? "pause" : "times")
     if (this.heads.blocked.size > 0) this.need("slots")
-    for (const [part, { ending, neededAt }] of this.watches) {
-      if (part === "lanes" || (this.takes - neededAt <= busyTakesMax && !(isPaused && part === "times"))) continue
+    for (const [part, { ending, ownTakes, reportedTakes }] of this.watches) {
+      const isWanted = Math.max(ownTakes, reportedTakes) <= busyTakesMax && !(isPaused && part === "times")
+      if (part === "lanes" || isWanted) continue
       ending.abort()
       this.watches.delete(part)
     }
@@ -138,15 +149,20 @@ export class QueueWatch {
 
   private need(part: Part, since = this.heads.timestamp): void {
     const known = this.watches.get(part)
-    const ending = known?.ending ?? new AbortController()
-    this.watches.set(part, { ending, neededAt: this.takes })
+    if (known !== undefined) known.ownTakes = known.reportedTakes = 0
     if (known !== undefined || this.isEnded) return
+    const added: Watch = { ending: new AbortController(), ownTakes: 0, reportedTakes: 0, lastRevision: undefined }
+    this.watches.set(part, added)
     const at = (key: ReadonlyArray<KeyPart>): Uint8Array => join(this.prefix, packKey(key))
     const range = { start: at(ranges[part].from), end: at(ranges[part].to) }
     const notify = (notice: Notice): void => {
+      if (notice !== "gap" && notice.type === "delete" && notice.revision !== added.lastRevision) {
+        added.reportedTakes += 1
+        added.lastRevision = notice.revision
+      }
       if (this.note(part, notice) && (!this.isPaused || part === "pause")) this.alarm.ring()
     }
-    void watch(this.store, range, { clock: this.clock, signal: ending.signal }, notify, since)
+    void watch(this.store, range, { clock: this.clock, signal: added.ending.signal }, notify, since)
   }
 
   /** Records a notice from a watch. Returns whether the consumer should wake up. */

@@ -61,6 +61,12 @@ const promotionsMs = 100
  */
 const horizonFactor = 8
 
+/**
+ * How often a take of messages without a group runs again at once after a conflict. A rerun lock would cost two more
+ * writes, and protect a message that the winner has already taken. Later reruns do lock, so that a take cannot starve.
+ */
+const retriesAtOnceMax = 4
+
 const lostLease = "its lease has ended while it ran alone: its process has died, or was blocked"
 
 export interface TakerOptions extends PromoterOptions, Pick<QueueHost, "snapshot"> {
@@ -138,7 +144,10 @@ export class Taker {
       const isRerun = runs++ > 0
       this.rivals.onAttempt(run.timestamp, isRerun)
       const skip = isRerun ? await this.rivals.jumpAfterConflict(this.rowsAtConflict(txn, run), free, run.nowMs) : 0
-      return { batch: await this.finishAndTake(run, free, finished, skip), nowMs: run.nowMs, progress: run.progress }
+      const batch = await this.finishAndTake(run, free, finished, skip)
+      const hasOnlyUngrouped = batch.taken.length > 0 && batch.taken.every(({ message }) => message.group === undefined)
+      if (hasOnlyUngrouped && runs <= retriesAtOnceMax) txn.retryAtOnce()
+      return { batch, nowMs: run.nowMs, progress: run.progress }
     })
     state.onCommit(progress, nowMs)
     return { ...batch, isBlocked: heads.blocked.size > 0 && !state.last.isFull }

@@ -32,8 +32,8 @@ const frontLagMs = 1_000
 export interface Wish {
   readonly count: number
   /**
-   * How many messages without a group to skip and leave to other consumers, if there are enough. If it is above 0, the
-   * round robin also starts at a random group.
+   * How many messages without a group to skip and leave to other consumers, if there are enough. Otherwise a random
+   * share of them is skipped. If it is above 0, the round robin also starts at a random group.
    */
   readonly skip: number
   /** The first key that is not due. */
@@ -256,7 +256,10 @@ export class Dequeue {
     const shared = skip > 0 ? visits.find(({ lane }) => !isOfGroup(lane)) : undefined
     if (shared === undefined) return
     const keys = await this.rows.messages.list({ from: shared.at, to: shared.end, limit: skip + count }).keys()
-    if (keys.length > count) shared.cursor = keys.at(-count)
+    const last = keys.length - count
+    // In a short lane, choose a random position. At its end, all consumers that skip would conflict again.
+    const first = last < skip ? Math.min(count, last) : last
+    if (last > 0) shared.cursor = keys[first + Math.floor(Math.random() * (last - first + 1))]
     shared.at = shared.cursor ?? shared.at
   }
 
