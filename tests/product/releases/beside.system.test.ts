@@ -1,8 +1,12 @@
-/** A program of the previous release and one of today share a directory, with its queues, locks, backfills and backup. */
+/**
+ * A program of the previous release and one of today share a directory, with its queues, locks, backfills and backup.
+ * They also compete for rows, there and on a node.
+ */
 import { describe, expect, test } from "bun:test"
 import { cpSync, mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { freeAddresses } from "@reefkv/node/testing"
 import * as today from "../../../packages/reefkv/src/index.ts"
 import { advanceClock } from "../../../packages/reefkv/src/testing.ts"
 import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
@@ -10,11 +14,15 @@ import { checkoutOf, hasCommit, previousRelease } from "./checkout.ts"
 const { commit, version } = previousRelease
 const timeoutMs = 180_000
 const quiet = { onEvent: () => {} }
+const patient = { ...quiet, timeoutMs }
 
 const work = (code) => code.queue("work", { value: code.unchecked() })
 const newFolder = () => mkdtempDisposableSync(join(tmpdir(), "reefkv-beside-"))
 const codeOf = async (name: string) =>
   name === "today" ? today : import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
+
+/** The next `open` of a directory then becomes a guest, as it would in another process. */
+const forgetOpenDirectories = () => globalThis[Symbol.for("reefkv/directories/2")].clear()
 
 const until = async (isReached: () => unknown) => {
   while (!(await isReached())) await Bun.sleep(10)
@@ -38,7 +46,68 @@ const run = async (jobs, count: number, options = {}, handle = (): unknown => un
   return ids
 }
 
+/** Both programs update one row with several callers, and insert the same keys. No call may fail, or be lost. */
+const compete = async (...programs) => {
+  const [callers, rounds] = [3, 5]
+  const tables = programs.map(({ code, db }) =>
+    db.in(code.collection("rows", { key: [String], value: code.unchecked() }))
+  )
+  await tables[0].put("hot", { calls: [] })
+  const [calls, winners] = [[], []]
+  const call = async (rows, name: string, key: string) => {
+    await rows.update("hot", (row) => ({ calls: [...row.calls, name] }))
+    calls.push(name)
+    await rows.insert(key, { name }).then(
+      () => winners.push([key, name]),
+      (error) => expect(error.reason).toBe("exists")
+    )
+  }
+  const caller = async (rows, name: string, keys: number) => {
+    for (let round = 0; round < rounds; round++) await call(rows, `${name} ${round}`, `${keys} ${round}`)
+  }
+  await Promise.all(
+    tables.flatMap((rows, program) => Array.from({ length: callers }, (_, i) => caller(rows, `${program} ${i}`, i)))
+  )
+  expect(winners).toHaveLength(callers * rounds)
+  for (const rows of tables) {
+    expect((await rows.get("hot")).calls.toSorted()).toEqual(calls.toSorted())
+    for (const [key, name] of winners) expect(await rows.get(key)).toEqual({ name })
+  }
+}
+
 describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
+  test.each([version, "today"])(
+    "clients of both releases compete for rows on a node of %s",
+    async (name) => {
+      using folder = newFolder()
+      const [released, peers] = [await codeOf(version), freeAddresses(1)]
+      await using _node = await (await codeOf(name)).open(folder.path, {
+        cluster: { host: peers[0], peers },
+        ...patient
+      })
+      await using db = await today.connect(peers, patient)
+      await using oldDb = await released.connect(peers, patient)
+      await compete({ code: today, db }, { code: released, db: oldDb })
+    },
+    timeoutMs
+  )
+
+  test.each([
+    [version, "today"],
+    ["today", version]
+  ])(
+    "an owner of %s and a guest of %s compete for rows",
+    async (ownerName, guestName) => {
+      using folder = newFolder()
+      const [ownerCode, guestCode] = [await codeOf(ownerName), await codeOf(guestName)]
+      await using owner = await ownerCode.open(folder.path, patient)
+      forgetOpenDirectories()
+      await using guest = await guestCode.open(folder.path, patient)
+      await compete({ code: ownerCode, db: owner }, { code: guestCode, db: guest })
+    },
+    timeoutMs
+  )
+
   test(
     "each release runs a group that the other's consumer has held back",
     async () => {
@@ -161,7 +230,7 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
       using folder = newFolder()
       const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
       await using owner = await today.open(directory, quiet)
-      globalThis[Symbol.for("reefkv/directories/2")].clear()
+      forgetOpenDirectories()
       const db = await (await codeOf(version)).open(directory, { backup: { to }, ...quiet })
       await owner.add(["visits"], 7n)
       await db.close()
