@@ -1,5 +1,6 @@
 /** Runs one plan, and returns its steps and the rules that it breaks. */
 import { equalBytes, kvrpcpb, physicalMsOf } from "@reefkv/wire"
+import { ownTransaction } from "../../../../packages/client/src/contract/ownTransaction.ts"
 import { makeKv } from "../../../../packages/client/src/facade/Kv.ts"
 import type { BatchedRequest } from "../../../../packages/client/src/store/BatchLane.ts"
 import { errorsIn, keysOf, kindOf } from "../accidents.ts"
@@ -241,6 +242,8 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
 
   const client = await world.connect(network)
   for (const one of [client, rivalClient]) await world.run(one.snapshot().batchGet(keys.map(bytes)))
+  if (way.single === "spare") await client.transactionAsync((txn) => txn.put(bytes("b"), valueFor(0)), ownTransaction)
+  const preparedTs = await world.timestamp()
   if (disturbance?.rival === "locks") {
     void asRival(rivalClient.transactionAsync(lockLastKey, patient))
     await clock.pause(1)
@@ -255,7 +258,9 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
     return runCalls(way, txn, runs.at(-1))
   }
   const timeoutMs = disturbance?.pause === "timeout" ? impatientMs : patientMs
-  const error = await transaction(body, { isolation: way.isolation ?? "snapshot", timeoutMs }).catch((error) => error)
+  const options = way.single === undefined ? { isolation: way.isolation ?? "snapshot" } : ownTransaction
+  const error = await transaction(body, { ...options, timeoutMs }).catch((error) => error)
+  if (way.single === "spare" && [...ownTs][0] > preparedTs) broken.add("the write has not started at a spare")
   if (error !== undefined && error.reason === undefined) throw error
   outcome = error?.reason ?? "committed"
   isSilent = false

@@ -6,7 +6,14 @@ import { runPlan } from "./runPlan.ts"
 import { casesPassed, changes, drawn, everyArrival } from "./searches.ts"
 import { ways } from "./ways.ts"
 
-const waysInCi = ["one phase", "async", "serializable in one region", "pessimistic in one phase", "counter"]
+const waysInCi = [
+  "one phase",
+  "async",
+  "serializable in one region",
+  "pessimistic in one phase",
+  "counter",
+  "at a spare timestamp"
+]
 
 test.each(sampleOf(Object.keys(ways), (way) => waysInCi.includes(way)))(
   "%s: each request is delayed to each later step",

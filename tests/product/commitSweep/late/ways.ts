@@ -26,6 +26,8 @@ export interface Way {
   readonly isolation?: "serializable"
   readonly hasLongKeys?: boolean
   readonly takesTimestamps?: boolean
+  /** Makes it a single write of the library, which starts at a spare timestamp. */
+  readonly single?: "spare"
   /**
    * Another client than today's, against which the store must be safe by itself. "0.12" is today's client without the
    * fields of a prewrite that release 0.12 does not send. "client-go" is in clientGo.ts.
@@ -49,6 +51,7 @@ export const ways: Readonly<Record<string, Way>> = {
     takesTimestamps: true,
     prewrite: "prewrite:1pc:ts"
   },
+  "at a spare timestamp": { calls: ["set a"], takesTimestamps: true, single: "spare", prewrite: "prewrite:1pc:ts" },
   "large single phase": { calls: each("set", "ac"), hasLongKeys: true, prewrite: "prewrite:1pc" },
   async: { calls: optimistic("ax"), prewrite: "prewrite:async" },
   "async with the store's timestamp": {
