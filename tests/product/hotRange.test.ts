@@ -9,23 +9,25 @@ import { makeWorld, type World } from "./commitSweep/World.ts"
 
 setDefaultTimeout(60_000)
 
-const [clients, callersPerClient, callsPerCaller] = [3, 3, 6]
+const [clients, callsPerCaller] = [3, 6]
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
 
-const extendRange = async (seed: number) => {
-  await using world = await makeWorld("ReefKV", {})
+const extendRange = async (seed: number, callersPerClient: number, offersTurns: boolean) => {
+  await using world = await makeWorld("ReefKV", { offersTurns })
   let state = seed
   const travel = async () => {
     state = (state * 48_271) % 2_147_483_647
     for (let turns = state % 6; turns > 0; turns--) await new Promise((resolve) => setImmediate(resolve))
   }
   const delayed = async (request, network) => {
+    if (request.case === "pessimisticLock") seen.locks++
+    if (request.case === "prewrite") seen.prewrites++
     await travel()
     const reply = await network(request)
     await travel()
     return reply
   }
-  const seen = { counts: [] as Array<number>, runsMax: 0, overtakenMax: 0 }
+  const seen = { counts: [] as Array<number>, runsMax: 0, overtakenMax: 0, locks: 0, prewrites: 0 }
   const append = async (client, key: string) => {
     const commitsBefore = seen.counts.length
     let runs = 0
@@ -49,17 +51,31 @@ const extendRange = async (seed: number) => {
   return { ...seen, waitedMs: world.clock.nowMs() - startMs }
 }
 
-test.each(seedRange(12, { fixed: 3 }))(
-  "callers that extend a range take turns, and none waits for a timer (seed %d)",
-  async (seed) => {
-    const { counts, overtakenMax, runsMax, waitedMs } = await extendRange(seed)
-    expect(counts.sort((a, b) => a - b)).toEqual(upTo(clients * callersPerClient * callsPerCaller))
-    expect(waitedMs).toBe(0)
-    expect(runsMax).toBeLessThanOrEqual(4)
-    // A fair queue would let each other caller commit once during a call.
-    expect(overtakenMax).toBeLessThanOrEqual(2 * clients * callersPerClient)
+const expectFairTurns = async (seed: number, callersPerClient: number, offersTurns: boolean) => {
+  const seen = await extendRange(seed, callersPerClient, offersTurns)
+  expect(seen.counts.sort((a, b) => a - b)).toEqual(upTo(clients * callersPerClient * callsPerCaller))
+  expect(seen.waitedMs).toBe(0)
+  expect(seen.runsMax).toBeLessThanOrEqual(4)
+  // A fair queue would let each other caller commit once during a call. But a caller that is alone in its client has no
+  // queue before it, and keeps winning until the first loser has lost a second time and reserves the range.
+  expect(seen.overtakenMax).toBeLessThanOrEqual((callersPerClient === 1 ? 4 : 2) * clients * callersPerClient)
+  return seen
+}
+
+const seeds = seedRange(12, { fixed: 3 })
+
+test.each(seeds)("callers that extend a range take turns, and none waits for a timer (seed %d)", async (seed) => {
+  for (const callersPerClient of [1, 3]) {
+    const { counts, locks, prewrites } = await expectFairTurns(seed, callersPerClient, true)
+    // Until a client has found the range busy, its first attempts can lose in the store, or overtake a rerun.
+    expect(locks).toBeLessThanOrEqual(clients)
+    expect(prewrites).toBeLessThanOrEqual(counts.length + 4 * clients)
   }
-)
+})
+
+test.each(seeds)("they do so with locks on a store that offers no turns (seed %d)", async (seed) => {
+  await expectFairTurns(seed, 3, false)
+})
 
 test.each([30, 250])("readers of a key that stays locked for %d ms continue when it is committed", async (lockedMs) => {
   await using world = await makeWorld("ReefKV", {})

@@ -52,7 +52,7 @@ const likeTikv = Effect.fnUntraced(function* (part, setTimer) {
 
 export const makeWorld = async (
   servers: Servers,
-  { takesTimestamps = false, historyMs = Number.POSITIVE_INFINITY }
+  { takesTimestamps = false, offersTurns = false, historyMs = Number.POSITIVE_INFINITY }
 ) => {
   const virtual = await virtualStore({ historyMs })
   const { clock, run } = virtual
@@ -74,9 +74,11 @@ export const makeWorld = async (
     return { case: request.case, value: await tikv.front.call({ ...request.value }, call) }
   }
 
+  const features =
+    StoreFeature.read | (takesTimestamps ? StoreFeature.commitTimestamp : 0) | (offersTurns ? StoreFeature.turns : 0)
   const clientOver = async (network: Network, isSchedulerDown: () => boolean, pdChanges = {}) => {
     const lane: Lane = {
-      features: tikv ? 0 : StoreFeature.read | (takesTimestamps ? StoreFeature.commitTimestamp : 0),
+      features: tikv ? 0 : features,
       send: (ticket) =>
         void network(ticket.request).then((reply) =>
           reply === "lost" ? ticket.waiter?.onLost(undefined, true) : ticket.waiter?.onReply(reply)

@@ -9,7 +9,7 @@ export interface Case {
   readonly clients: number
   /** How long each run of a function waits between its reads and its writes. */
   readonly waitMs: number
-  /** A store of 0.14 ignores `noLocksInDoubt`. */
+  /** A store of 0.14 ignores `noLocksInDoubt`, and offers no turns. */
   readonly servers: Servers | "0.14"
 }
 
@@ -19,7 +19,7 @@ const otherEveryMs = 20
 
 export const runCrowd = async ({ callers, clients, crowd, layout, servers, waitMs }: Case) => {
   const { other, read } = crowds[crowd]
-  await using world = await makeWorld(servers === "TiKV" ? "TiKV" : "ReefKV", {})
+  await using world = await makeWorld(servers === "TiKV" ? "TiKV" : "ReefKV", { offersTurns: servers === "ReefKV" })
   const { clock } = world
   const operations = (txn) => operationsOf(world, layouts[layout], txn)
   // Nothing times out, so that a slow crowd shows in the counts and in its time.

@@ -4,8 +4,8 @@ import { makeWorld, type Servers } from "../commitSweep/World.ts"
 
 export const text = (value: Uint8Array | undefined) => value && new TextDecoder().decode(value)
 
-export const start = async (servers: Servers = "ReefKV") => {
-  const world = await makeWorld(servers, {})
+export const start = async (servers: Servers = "ReefKV", options = {}) => {
+  const world = await makeWorld(servers, options)
   const sent: Array<BatchedRequest> = []
   const client = await world.connect((request, network) => {
     sent.push(request)

@@ -137,6 +137,9 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     this.time = time
     this.nesting = nesting
     this.start = new ReadTimestamp(parts, () => time.deadlineMs)
+    const turnStart = rerunLock?.turn?.start
+    // A rerun with store locks needs a snapshot from after those locks.
+    if (turnStart !== undefined && this.rerunTs === undefined) this.start.set(turnStart.ts, turnStart.sinceMs)
   }
 
   get deadlineMs(): number {

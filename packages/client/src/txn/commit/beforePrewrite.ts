@@ -52,13 +52,15 @@ export const obstacleTo = (
 }
 
 /**
- * Returns a key for which a rerun of this client is queued, if the commit should give way to that rerun instead of
- * overtaking it.
+ * Returns a key for which a rerun of this client is queued, or probably one of another client, if the commit should give
+ * way to that rerun instead of overtaking it.
  */
 const keyOfRerun = (txn: CommittingTxn, mutations: ReadonlyArray<Mutation>): Uint8Array | undefined => {
-  const { reruns } = txn.parts
-  if (reruns.isEmpty || mutations.length > checkedKeysMax) return undefined
-  const key = reruns.claimedOf(mutations) ?? reruns.claimedOf(changedScans(txn, mutations).map((key) => ({ key })))
+  const { reruns, routing } = txn.parts
+  if ((reruns.isEmpty && reruns.busyRanges.isEmpty) || mutations.length > checkedKeysMax) return undefined
+  const key =
+    reruns.claimedOf(mutations) ??
+    changedScans(txn, mutations).find((start) => reruns.isWanted(start, routing.runner.nowMs()))
   if (key === undefined || txn.rerunLock !== undefined || txn.holdsLocks) return undefined
   return isLastAttempt(txn.call) || txn.call.nesting.isInner ? undefined : key
 }

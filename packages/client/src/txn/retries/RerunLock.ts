@@ -5,6 +5,8 @@
  *   waits in this client ─▶ locks the keys, if other ─▶ the function runs ─▶ commit ─▶ released
  *   (RerunQueue.ts)         clients write them            └─▶ it takes too long ─▶ released
  *
+ * In a range, it waits for its turn (RerunTurn.ts) before it locks, and usually needs no locks then.
+ *
  * A rerun that takes locks in the stores has two timestamps. `lockTs` identifies the transaction in the stores, and
  * determines its position in their wait queues. The snapshot gets a later timestamp, after the locks are taken. The
  * locks only keep other writers away. The commit relies on a lock only if the store confirms that it still exists
@@ -25,6 +27,7 @@ import { LockWait } from "../locks/LockWait.ts"
 import { lockTtlMs, lockTtlMsMax } from "../locks/lockLife.ts"
 import { type BatchedLocking, lockInBatches } from "./lockInBatches.ts"
 import { RerunStoreLocks } from "./RerunStoreLocks.ts"
+import { RerunTurn } from "./RerunTurn.ts"
 import type { RetryParts } from "./RetryParts.ts"
 
 /** A rerun lock with more keys than this is called large, and takes its locks in the stores in batches. */
@@ -56,6 +59,8 @@ export interface RerunKeys {
 export class RerunLock implements Holder, Watched {
   readonly keys: RerunKeys
   dueMs = Number.POSITIVE_INFINITY
+  /** Set by `awaitTurn`, also if the store grants no turn. */
+  turn: RerunTurn | undefined
   private readonly parts: RetryParts
   private readonly clearLocks: ClearLocks
   private readonly call: Call
@@ -112,12 +117,28 @@ export class RerunLock implements Holder, Watched {
    */
   awaitPosition({ mayRunEarly = false } = {}): Effect.Effect<void> {
     const { position } = this
+    if (position?.isWaiting !== true) return Effect.void
+    return this.wait(mayRunEarly, (end) => {
+      position.onReady = end
+    })
+  }
+
+  /** Waits for the reruns of other clients at `key`. The wait ends like that of `awaitPosition`. */
+  awaitTurn(key: Uint8Array): Effect.Effect<void> {
+    return this.wait(false, (end) => {
+      this.turn = new RerunTurn(this.parts, key)
+      this.turn.take(this.call.time.deadlineMs, end)
+    })
+  }
+
+  private wait(mayRunEarly: boolean, begin: (end: () => void) => void): Effect.Effect<void> {
     const { signal, time } = this.call
-    if (position?.isWaiting !== true || signal?.aborted === true) return Effect.void
+    if (signal?.aborted === true) return Effect.void
     return Effect.callback((resume) => {
       const giveUp = (): void => this.release()
       const stopListening = mayRunEarly ? this.parts.reruns.whenWritesStop(this.keys.all, giveUp) : undefined
       const end = (): void => {
+        if (this.onWaitEnded !== end) return
         this.onWaitEnded = undefined
         this.parts.bodies.delete(this)
         stopListening?.()
@@ -126,9 +147,9 @@ export class RerunLock implements Holder, Watched {
         resume(Effect.yieldNow)
       }
       this.onWaitEnded = end
-      position.onReady = end
       signal?.addEventListener("abort", giveUp)
       this.limitTo(time.deadlineMs)
+      begin(end)
     })
   }
 
@@ -289,6 +310,7 @@ export class RerunLock implements Holder, Watched {
     this.parts.holds.delete(this)
     this.parts.bodies.delete(this)
     this.locks?.release()
+    this.turn?.end()
     this.leavePosition()
     this.onWaitEnded?.()
   }

@@ -13,6 +13,7 @@ import { ChurnMap, mapKey } from "@reefkv/wire"
 import type { KvError } from "../../contract/KvError.ts"
 import type { KeyItem } from "../../contract/keys.ts"
 import { KeyQueue, type QueuePosition } from "../locks/KeyQueue.ts"
+import { BusyKeys } from "../turns/BusyKeys.ts"
 
 /**
  * The number of this client's recent commits that are remembered. Older commits do not matter, because a conflict names
@@ -38,6 +39,8 @@ interface Claimed {
 }
 
 export class RerunQueue {
+  /** The start keys of the ranges in which a rerun has recently waited for its turn, or lost despite it. */
+  readonly busyRanges = new BusyKeys()
   private readonly queue = new KeyQueue()
   private readonly claimed = new ChurnMap<string, Claimed>()
   private readonly own = new BigUint64Array(ownCommitsMax)
@@ -92,6 +95,11 @@ export class RerunQueue {
   /** Returns the first of the keys for which a rerun holds or awaits a rerun lock. */
   claimedOf(items: ReadonlyArray<KeyItem>): Uint8Array | undefined {
     return this.queue.size === 0 ? undefined : items.find(({ key }) => this.claimed.get(mapKey(key)) !== undefined)?.key
+  }
+
+  /** True if reruns of this client wait for the range that begins at `start`, or those of other clients probably do. */
+  isWanted(start: Uint8Array, nowMs: number): boolean {
+    return this.claimed.get(mapKey(start)) !== undefined || this.busyRanges.has(start, nowMs)
   }
 
   /** Returns the conflict error for an attempt that aborts because `claimedOf` returned `key`. The error is cached. */

@@ -3,14 +3,14 @@
  * keys that conflicted, which are called lost keys. If that is not enough, the rerun lock also covers all keys that the
  * function writes on each run, or reserves all that it reads (reservedRanges.ts).
  *
- * Transactions that read a range and write into it take turns, also across clients. A rerun that loses in its range
- * keeps its position in the client's queue, and runs next with the range reserved. Without the reservation, the first
- * attempts of other clients would overtake it for as long as they keep coming, because they write other keys.
+ * Transactions that read a range and write into it take turns, also across clients (RerunTurn.ts). A rerun that still
+ * loses in its range keeps its position in the client's queue, and runs next with the range reserved. Without the
+ * reservation, the first attempts of other clients could overtake it for as long as they keep coming.
  *
  * Transactions that only read the lost key or range do not take turns. They run again at once, and after a second such
  * conflict they share a lock (SharedRerunLock.ts).
  */
-import { compareBytes, mapKey } from "@reefkv/wire"
+import { compareBytes, mapKey, TURN_MS_MAX } from "@reefkv/wire"
 import { Deferred, Effect } from "effect"
 import { own } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
@@ -23,6 +23,7 @@ import { timeForWrites } from "../call/TimeLimit.ts"
 import { ExpiredRead } from "../contract/txnErrors.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { type RerunKeys, RerunLock, smallRerunKeysMax, stalledMsMin } from "./RerunLock.ts"
+import { RerunTurn } from "./RerunTurn.ts"
 import { hasScanned, keysPerRegion, rangesAround } from "./reservedRanges.ts"
 import { type SharedNeeds, SharedRerunLock, type SharingParts } from "./SharedRerunLock.ts"
 import { isSharedLoss, type Loser, precede, rangesToShare } from "./sharing.ts"
@@ -62,6 +63,7 @@ export interface LostAttempt extends Run, Loser {
   readonly winnerTs: bigint | undefined
   readonly lockTs: bigint | undefined
   readonly runMs: number
+  readonly rerunLock: RerunLock | undefined
 }
 
 interface LostKey {
@@ -110,6 +112,7 @@ export class Reruns {
     const { contended, reservationLock, runMs, winnerTs } = txn
     const { call, parts, rerunLock } = this
     this.longestRunMs = Math.max(this.longestRunMs, runMs)
+    rerunLock?.turn?.onLost()
     call.contention.readKey = key !== undefined && txn.writes.find(key) === undefined ? key : undefined
     call.contention.readAdvice = undefined
     const afterMs = parts.routing.runner.nowMs() - call.time.startMs
@@ -169,8 +172,11 @@ export class Reruns {
       if (keys.all.length > smallRerunKeysMax) yield* this.prepareLargeLock(txn, keys)
       if (keys.all.length > 0) yield* this.awaitPosition(keys, isLast)
       if (keys.all.length === 0 && shared === undefined) return
+      // A rerun that will lock takes its turn too. Otherwise it would make the holder of the turn lose, which would then
+      // lock as well, and the range would never return to turns.
+      if (shared === undefined) yield* this.awaitTurn(txn)
       if (runner.nowMs() >= call.time.deadlineMs) return yield* givenUp()
-      const locking = this.lockInStores(holdMs, shared, isLast)
+      const locking = !isLast && this.reliesOnTurn(txn) ? undefined : this.lockInStores(holdMs, shared, isLast)
       if (locking !== undefined) {
         this.countWait()
         const isOtherKey = txn.reservationLock !== undefined || txn.contended !== undefined
@@ -237,6 +243,24 @@ export class Reruns {
       this.hasRunEarly = true
       this.rerunLock = undefined
     })
+  }
+
+  /** Waits for the turn in a range for which the rerun has queued, if the function writes into that range. */
+  private awaitTurn({ hasInner, recorded, writes }: LostAttempt): Effect.Effect<void> {
+    const { call, parts, rerunLock } = this
+    if (rerunLock?.isHeld !== true || rerunLock.isLarge || rerunLock.turn !== undefined) return Effect.void
+    // The holder of the turn may be waiting for the outer transaction. And a snapshot from the beginning of the turn
+    // would lack the writes of inner transactions.
+    if (call.nesting.isInner || hasInner) return Effect.void
+    const key = recorded?.readSet.scansWith(writes.mutations()).find((start) => this.lost.has(`key ${mapKey(start)}`))
+    return key !== undefined && RerunTurn.isOffered(parts, key) ? rerunLock.awaitTurn(key) : Effect.void
+  }
+
+  /** True if the next run needs no store locks: it is the first rerun in its only lost range, and fits into its turn. */
+  private reliesOnTurn(txn: LostAttempt): boolean {
+    const { rerunLock } = this
+    if (rerunLock?.turn?.start === undefined || txn.rerunLock !== undefined) return false
+    return rerunLock.keys.all.length === 1 && this.longestRunMs < TURN_MS_MAX
   }
 
   /** Takes the locks that the next run needs in the stores. Returns undefined if it needs none. */
