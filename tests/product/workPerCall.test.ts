@@ -188,8 +188,7 @@ describe.skipIf(process.platform !== "linux")("an embedded store", () => {
       requests.push(decodeJson(body)[0].replace("timestamp", "ts"))
     )
     const work = await workOfCalls(db, async () => requests.splice(0).join(" "))
-    // A guest that only inserts gets no spare timestamp, because its inserts leave the fast path.
-    expect(work).toEqual({ ...columns(({ network }) => network), insert: "ts prewrite" })
+    expect(work).toEqual(columns(({ network }) => network))
   }, 60_000)
 })
 

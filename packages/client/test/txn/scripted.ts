@@ -112,10 +112,11 @@ export const scripted = ({ isCold, isTikv, options = {}, takesTimestamps }: Sett
   const stored = (key: Uint8Array) => (values.has(text(key)) ? bytes(values.get(text(key))) : undefined)
 
   const healthy = {
-    prewrite: ({ maxCommitTs, reads, tryOnePc, useAsyncCommit }) => {
+    prewrite: ({ maxCommitTs, reads, takesTimestamp, tryOnePc, useAsyncCommit }) => {
       const ts = newTs()
       if (maxCommitTs !== 0n && maxCommitTs < ts) return {}
-      return tryOnePc || reads ? { onePcCommitTs: ts } : { minCommitTs: useAsyncCommit ? ts : 0n }
+      const spareTs = takesTimestamp ? ts + 1n : 0n
+      return tryOnePc || reads ? { onePcCommitTs: ts, spareTs } : { minCommitTs: useAsyncCommit ? ts : 0n, spareTs }
     },
     get: ({ key }) => ({ value: stored(key) ?? EMPTY, notFound: stored(key) === undefined }),
     batchGet: ({ keys }) => ({ pairs: keys.filter(stored).map((key) => ({ key, value: stored(key) })) }),

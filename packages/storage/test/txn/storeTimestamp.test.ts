@@ -37,3 +37,25 @@ test("a lock without a minimum gets none, so that readers cannot push it", async
   await prewriteAt(80n, { minCommitTs: 0n })
   expect((await world.prewrite(85, { w: "2" })).errors[0].locked.minCommitTs).toBe(0n)
 })
+
+test("a start that this scheduler has not reached is declined", async () => {
+  const { prewriteAt, world } = await start()
+  const fields = { tryOnePc: true, minCommitTs: 21n }
+  expect([(await prewriteAt(19n, fields)).lacksTimestamp, await world.scan(15)]).toEqual([true, []])
+  expect((await prewriteAt(20n, fields)).onePcCommitTs).toBe(21n)
+})
+
+test.each([{ tryOnePc: true }, { useAsyncCommit: true }])(
+  "each copy of an accepted prewrite with %p returns its own spare, and other prewrites return none",
+  async (protocol) => {
+    const fields = { ...protocol, minCommitTs: 21n }
+    const { prewriteAt, world } = await start()
+    const replies = [
+      await prewriteAt(80n, fields),
+      await prewriteAt(90n, fields),
+      await world.prewrite(30, { w: "2" }, { takesTimestamp: true, ...fields }),
+      await world.prewrite(30, { v: "2" }, fields)
+    ]
+    expect(replies.map(({ spareTs }) => spareTs)).toEqual([80n, 90n, 0n, 0n])
+  }
+)

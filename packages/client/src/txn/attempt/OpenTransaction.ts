@@ -60,7 +60,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   /** What the package that runs the body knows about this attempt. The client does not use it. */
   owner: object | undefined
   isOpen = true
-  /** True if this attempt inserts keys without first reading whether they exist. See `presumeAbsence`. */
+  /** True if a refusal of this attempt only disproves a guess. See `presumeAbsence` and `startAtSpare`. */
   isPresuming = false
   /** See `retryAtOnce`. */
   retriesAtOnce = false
@@ -353,7 +353,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     this.turn ??= Turn.of(this)
     this.start.turn = this.turn
   }
-  private get mayPresume(): boolean {
+  get mayPresume(): boolean {
     const { call } = this
     return call.contention.attempts === 1 && !isLastAttempt(call) && !call.nesting.isInner && !this.holdsLocks
   }
@@ -584,19 +584,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     }
   }
   /** Sets the snapshot timestamp to `ts` unless the transaction already has one. Returns the timestamp in effect. */
-  startAt(ts: bigint): bigint {
-    return this.start.set(ts)
-  }
-  /**
-   * Starts a single write that has read nothing at a spare timestamp, if there is one. The attempt then presumes that no
-   * one has written its keys since.
-   */
-  startAtSpare(): void {
-    if (this.call.isOwn !== true || !this.isUnstarted || !this.mayPresume) return
-    const spare = this.parts.spares.take(this.parts.routing.runner.nowMs())
-    if (spare === undefined) return
-    this.start.set(spare.ts, spare.sinceMs)
-    this.isPresuming = true
+  startAt(ts: bigint, sinceMs?: number): bigint {
+    return this.start.set(ts, sinceMs)
   }
   /** The `forUpdateTs` of each lock of the body. See `CommitPlan.lockedAt`. */
   get lockedAt(): ReadonlyMap<string, bigint> | undefined {

@@ -24,7 +24,7 @@ export class TxnParts extends TxnRequests {
   readonly reruns = new RerunQueue()
   readonly sharedLocks: SharedLocks = new Map()
   readonly busyKeys = new BusyKeys()
-  readonly spares = new SpareTimestamps()
+  readonly spares: SpareTimestamps
   /** Orders the bodies that request the same key as their first lock. */
   readonly firstLocks = new KeyQueue()
 
@@ -38,5 +38,6 @@ export class TxnParts extends TxnRequests {
     this.kept = new KeptVersions(routing, tikvHistoryMs)
     this.holds = new Holds(routing, this.kept)
     this.bodies = new Watchdog(routing)
+    this.spares = new SpareTimestamps(routing.runner)
   }
 }

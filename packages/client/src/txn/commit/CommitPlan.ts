@@ -31,6 +31,8 @@ export interface CommitPlan extends Writing {
    * See storeTimestamp.ts.
    */
   takesTimestamp: boolean
+  /** True if `startTs` is a spare timestamp. See `startAtSpare`. */
+  isAtSpare: boolean
   /**
    * The highest commit timestamp that the stores may choose. If they would need a higher one, they only lock the keys
    * and leave the commit to the client.
@@ -126,6 +128,7 @@ export const makePlan = (
     mutations,
     minCommitTs: (newestTs ?? startTs) + 1n,
     takesTimestamp: newestTs === undefined,
+    isAtSpare: false,
     maxCommitTs: leastLimit(windowEndTs, txn.commitLimits),
     windowEndTs,
     mayCommitInPrewrite: isSmall(mutations),

@@ -13,9 +13,9 @@ export interface CommitParts extends QueueParts {
   readonly spares: SpareTimestamps
 }
 
-type Writes = "writes" | "writing" | "prepareFor" | "isPresuming"
+type Writes = "writes" | "writing" | "prepareFor" | "isPresuming" | "mayPresume"
 type Reads = "recorded" | "isolation" | "settleReads" | "readsAt" | "commitLimits"
-type Timestamps = "startTs" | "timestamp" | "startAt" | "startAtSpare" | "isUnstarted" | "lockTs" | "lockTsMs" | "ageMs"
+type Timestamps = "startTs" | "timestamp" | "startAt" | "isUnstarted" | "lockTs" | "lockTsMs" | "ageMs"
 type Deadlines = "deadlineMs" | "answerDeadlineMs"
 type Locks = "holdsLocks" | "lockedAt" | "startHeartBeats" | "stopHeartBeats" | "unlock" | "clearLocks"
 type Retries =

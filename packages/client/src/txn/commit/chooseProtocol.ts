@@ -27,7 +27,7 @@ export const chooseProtocol = Effect.fnUntraced(function* (
   // Use `startAt`, because a read that was not awaited can still set an older start timestamp in the meantime.
   const takenTs = txn.isUnstarted ? yield* parts.timestamp(deadlineMs) : undefined
   const startTs = takenTs === undefined ? yield* txn.timestamp : txn.startAt(takenTs)
-  const newTimestamp = (onlyRead?: OnlyRead): Effect.Effect<bigint | undefined, KvError> =>
+  const newTimestamp = (onlyRead: OnlyRead): Effect.Effect<bigint | undefined, KvError> =>
     storesTakeTimestamp(txn, mutations, onlyRead) ? Effect.undefined : parts.timestamp(deadlineMs)
   if (needsCheck(txn)) {
     const onlyRead = readsForStore(txn, mutations)
@@ -37,6 +37,7 @@ export const chooseProtocol = Effect.fnUntraced(function* (
   }
   // A small transaction needs a fresh timestamp as the lower bound of its commit timestamp. That orders it after
   // every transaction that has committed since it began, so no reader sees this commit without those earlier ones.
-  const newestTs = isSmall(mutations) ? (takenTs ?? (yield* newTimestamp())) : startTs
-  return makePlan(txn, mutations, startTs, newestTs)
+  if (!isSmall(mutations)) return makePlan(txn, mutations, startTs, startTs)
+  if (storesTakeTimestamp(txn, mutations, undefined)) return makePlan(txn, mutations, startTs, undefined)
+  return makePlan(txn, mutations, startTs, takenTs ?? (yield* parts.timestamp(deadlineMs)))
 })

@@ -1,7 +1,8 @@
 /**
  * The fast path that commits most transactions, using callbacks instead of a fiber. One request obtains a timestamp,
- * unless the store does that itself (storeTimestamp.ts). A second request prewrites all keys and commits them in one
- * phase. If anything else happens, commit.ts continues from that point.
+ * unless the store does that itself and the transaction has a start or gets a spare one (storeTimestamp.ts). A second
+ * request prewrites all keys and commits them in one phase. If anything else happens, commit.ts continues from that
+ * point.
  */
 import type { Mutation } from "../buffer/Mutation.ts"
 import { QueueWait } from "../locks/QueueWait.ts"
@@ -12,7 +13,7 @@ import { needsCheck, readsForStore } from "./checkReads.ts"
 import { prewriteCommand } from "./commitCommands.ts"
 import { type Committed, committed } from "./Outcome.ts"
 import { answered, type FirstRound, isCommittedInOnePhase } from "./PrewriteRound.ts"
-import { storesTakeTimestamp } from "./storeTimestamp.ts"
+import { startAtSpare, storesTakeTimestamp } from "./storeTimestamp.ts"
 
 /** Unless the result is `Committed`, `commit` must continue. `NotSent` means that no prewrite was sent. */
 export type FastPathResult = Committed | FirstRound | NotSent
@@ -50,18 +51,22 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
     ...changedScans(txn, mutations)
   ])
   const { awaitedIndex } = wait.position
+  const isOverwrite = !txn.isPresuming
   const leave = (result: FastPathResult): void => {
     wait.leave()
     done(result)
   }
-  const send = (startTs: bigint, newestTs: bigint | undefined): void => {
+  const send = (startTs: bigint, newestTs: bigint | undefined, isAtSpare = false): void => {
     if (!txn.isUnstarted && kept.needsCheck(txn.lockTsMs)) return void leave(notSent)
     const plain = makePlan(txn, mutations, txn.startAt(startTs), newestTs)
     const plan = checksReads ? withReadCheck(plain, onlyRead, true) : plain
+    plan.isAtSpare = isAtSpare
     const { command, taken } = prewriteCommand(codec, mutations, plan)
+    const sentMs = runner.nowMs()
     runner.send(command, txn.answerDeadlineMs, {
       onReply: ({ value }) => {
-        spares.add(value.spareTs, sinceMs)
+        spares.add(value.spareTs, sentMs)
+        if (isAtSpare && isOverwrite && value.errors.length > 0) spares.onOverwriteRefused()
         leave(isCommittedInOnePhase(value) ? committed : answered(plan, value, taken()))
       },
       onFail: (error) => leave({ type: "Unanswered", plan, error })
@@ -73,11 +78,10 @@ export const tryFastPath = (txn: CommittingTxn, done: (result: FastPathResult) =
       if (obstacleTo(txn, mutations, runner.nowMs()) !== undefined) return leave(notSent)
     }
     const takesTimestamp = storesTakeTimestamp(txn, mutations.slice(0, 1), onlyRead)
-    if (takesTimestamp && !checksReads) txn.startAtSpare()
-    if (takesTimestamp && txn.startTs !== undefined) return send(txn.startTs, undefined)
+    const isAtSpare = takesTimestamp && !checksReads && startAtSpare(txn, { isOverwrite })
+    if (takesTimestamp && txn.startTs !== undefined) return send(txn.startTs, undefined, isAtSpare)
     timestamps.takeAtOnce(
-      // A single write lets the store take a timestamp too, because only then does the reply bring a spare.
-      (ts) => send(ts, takesTimestamp && txn.call.isOwn === true ? undefined : ts),
+      (ts) => send(ts, takesTimestamp ? undefined : ts),
       () => leave(notSent),
       txn.deadlineMs
     )

@@ -61,6 +61,8 @@ const runRounds = Effect.fnUntraced(function* (
     for (const one of round.accepted) progress.accepted.add(one)
     progress.mayHaveAllLocks = progress.accepted.size === plan.mutations.length
     if (round.lacksTimestamp) {
+      // The scheduler may have been replaced by one whose timestamps are below the spare.
+      if (plan.isAtSpare) return refused(mustRead())
       const replanned = withoutStoreTimestamp(txn, plan, mayHaveWritten(plan, progress))
       const failure = yield* Effect.match(replanned, { onSuccess: () => undefined, onFailure: refused })
       if (failure !== undefined) return failure
@@ -92,14 +94,19 @@ const checkBeforeRound = (
   })
 }
 
-const sendRound = (txn: CommittingTxn, plan: CommitPlan, round: PrewriteRound): Effect.Effect<void, KvError> =>
-  txn.parts.each(
+const sendRound = (txn: CommittingTxn, plan: CommitPlan, round: PrewriteRound): Effect.Effect<void, KvError> => {
+  const sentMs = txn.parts.routing.runner.nowMs()
+  return txn.parts.each(
     plan.mutations,
     // A request that can commit gets time for its reply even after the deadline, or its outcome would be unknown.
     plan.mayCommitInPrewrite ? txn.answerDeadlineMs : txn.deadlineMs,
     (group) => prewriteCommand(txn.parts.routing.codec, group, plan),
-    ({ value }, taken) => void round.onReply(value, taken)
+    ({ value }, taken) => {
+      txn.parts.spares.add(value.spareTs, sentMs)
+      return void round.onReply(value, taken)
+    }
   )
+}
 
 /** Handles the stores' refusals in a round. Returns undefined when the next round may be sent. */
 const handleRefusals = Effect.fnUntraced(function* (

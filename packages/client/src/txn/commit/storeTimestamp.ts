@@ -6,6 +6,9 @@
  * began. So each prewrite of a small transaction either carries such a timestamp, or makes its store obtain one, or may
  * only lock its keys. A store that cannot obtain a timestamp, or has not announced the feature, does not run the
  * prewrite. That costs one more round trip.
+ *
+ * A store that has accepted such a prewrite also returns a spare timestamp (SpareTimestamps.ts). So a commit lets the
+ * store obtain a timestamp even if the client has just received one.
  */
 import { StoreFeature } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -28,6 +31,24 @@ export const storesTakeTimestamp = (
   // The ranges of absence conditions depend on the time of the commit, so the client needs its own timestamp if there
   // are any.
   (onlyRead === undefined || onlyRead.emptyAt(onlyRead.ts).length === 0)
+
+/**
+ * Starts a single write that has read nothing at a spare timestamp, if there is one. Its store must obtain the timestamp
+ * of the commit. Returns true if the write has started.
+ *
+ * To the stores, such a write is a transaction that began when the spare was issued, and has done nothing since. Its
+ * function has not seen the spare, so no expiry or id depends on it. An old start can therefore only cause a refusal. The
+ * attempt presumes that there is none, and otherwise runs again at once with a new start. A program's own transaction
+ * gets no spare, because the program would notice that run.
+ */
+export const startAtSpare = (txn: CommittingTxn, write: { readonly isOverwrite: boolean }): boolean => {
+  if (txn.call.isOwn !== true || !txn.isUnstarted || !txn.mayPresume) return false
+  const spare = txn.parts.spares.take(write)
+  if (spare === undefined) return false
+  txn.startAt(spare.ts, spare.sinceMs)
+  txn.isPresuming = true
+  return true
+}
 
 /**
  * Prepares the next round of prewrites after a store has declined to obtain a timestamp. No request of `plan` may be in

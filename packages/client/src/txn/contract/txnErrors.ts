@@ -65,6 +65,6 @@ export const reservedAt = (key: Uint8Array): KvError =>
 
 /**
  * Creates the error that makes the function run again, after it inserted keys without first reading them
- * (`presumeAbsence`).
+ * (`presumeAbsence`), or started at a spare timestamp (`startAtSpare`).
  */
 export const mustRead = (): KvError => conflictAt(undefined, "must read the keys that it has presumed absent")

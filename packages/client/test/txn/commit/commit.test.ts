@@ -225,10 +225,10 @@ describe("a store that obtains the timestamp", () => {
     expect(t.log).toEqual(["timestamp", "get b", "timestamp", "prewrite:reads a"])
   })
 
-  test("is not used by a transaction without a snapshot, which needs the scheduler anyway", async () => {
+  test("is also used by a transaction that has just asked the scheduler, for the spare in its reply", async () => {
     const t = start()
     await t.run(writing("a"))
-    expect(t.log).toEqual(["timestamp", "prewrite:1pc a"])
+    expect(t.log).toEqual(["timestamp", "prewrite:1pc:ts a"])
   })
 
   test("is not used while a moment waits for its timestamp", async () => {
