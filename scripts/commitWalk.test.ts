@@ -11,6 +11,6 @@ test("each name is defined in its linked file", () => {
   const links = [...walk.matchAll(/\[`(\w+)`\]\[(\w+)\]/g)]
   expect(links).not.toBeEmpty()
   for (const [, name, label] of links) {
-    expect(read(paths.get(label)), name).toMatch(new RegExp(`^(export )?(const|interface) ${name}\\b`, "m"))
+    expect(read(paths.get(label)), name).toMatch(new RegExp(`^(export )?(const|class|interface) ${name}\\b`, "m"))
   }
 })
