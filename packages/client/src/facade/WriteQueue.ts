@@ -2,27 +2,14 @@
  * Orders and tracks the single writes of one database or client, that is, the writes outside a program's transaction.
  * Writes of the same key take effect in the order of their calls, and `close` waits for all accepted writes.
  *
- * A write can wait at the following steps, in this order. A transaction of the program begins at step 3, and
- * CallOrder.ts orders the calls within it.
+ * A write waits here in two steps. docs/internals/decisions/0043-waiting.md lists its later waits.
  *
- * 1. Backpressure (here). In a burst, calls wait in groups that share one promise, so that each call retains little
- *    besides its arguments. The groups wait only for writes that have passed step 2 but have not started their
- *    function, because any other write may itself be waiting for a later call.
- * 2. Call order (here). The write waits for earlier writes of its keys, for the timestamps of earlier snapshots, and
- *    for earlier list writes that include its row (ListWrite.ts). The preceding write may also commit this write,
- *    which then skips the remaining steps (groupCommit.ts).
- * 3. Admission (admission.ts) bounds the open transactions of the process. Then the timeout starts, and the function
- *    runs.
- * 4. The write's first lock waits for this client's earlier requests for that key (QueueWait.ts), because each request
- *    that waits in the store costs the store work. This wait cannot deadlock, because the write holds no lock yet.
- *    All locks then wait in the store, the oldest transaction first (LockWait.ts).
- * 5. A small commit waits for this client's earlier commits of its keys (QueueWait.ts). If the commits waited in the
- *    store instead, their replies would arrive one by one, and later requests could not be batched. A commit that
- *    meets a lock either waits or aborts (prewriteConflicts.ts).
- * 6. After a conflict (Reruns.ts), the write waits for this client's earlier retries (RerunQueue.ts), locks the keys if
- *    other clients write them (RerunLock.ts), and runs its function again.
- *
- * Steps 2, 4, 5 and 6 each use a KeyQueue. Only steps 1 and 2 decide the order of writes.
+ * 1. Backpressure. In a burst, calls wait in groups that share one promise, so that each call retains little besides
+ *    its arguments. The groups wait only for writes that have passed step 2 but have not started their function,
+ *    because any other write may itself be waiting for a later call.
+ * 2. Call order. The write waits for earlier writes of its keys, for the timestamps of earlier snapshots, and for
+ *    earlier list writes that include its row (ListWrite.ts). The preceding write may also commit this write
+ *    (groupCommit.ts).
  */
 
 import { ChurnMap } from "@reefkv/wire"

@@ -32,7 +32,7 @@ export interface StorageConfig {
   readonly latchWaitersMax: number
   /**
    * The maximum number of requests that wait for transaction locks. Further requests are answered at once, as if their
-   * wait had timed out.
+   * wait had timed out. As many reads may wait for turns.
    */
   readonly lockWaitersMax: number
   /** How often the store asks PD for the GC safe point. All stores of a cluster must use the same interval. */

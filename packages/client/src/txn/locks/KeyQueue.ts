@@ -2,7 +2,7 @@
  * Runs work on the same key in the order of arrival. Work on different keys does not wait.
  *
  * A queue position takes all its keys in one step, and waits only for earlier positions, so positions cannot deadlock. Each position
- * belongs to an open call, and the callers bound the number of those. WriteQueue.ts of @reefkv/client lists all queues.
+ * belongs to an open call, and the callers bound the number of those. Decision 43 lists all queues.
  */
 import { ChurnMap, mapKey } from "@reefkv/wire"
 import type { Range } from "../../contract/keys.ts"
