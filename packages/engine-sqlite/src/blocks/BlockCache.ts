@@ -1,0 +1,103 @@
+/**
+ * The blocks that reads have verified, for all connections of one thread. It needs no invalidation, not even when the
+ * file is replaced: a reader knows the id and the checksum of the block that it wants, and passes over another version.
+ *
+ * A leaf's id selects four slots. The memory of a slot is reused, because keeping a buffer for each leaf makes garbage
+ * collections slow. So a cached leaf is valid only until the next leaf is added, unless a scan is in it (`Block.scans`).
+ */
+import { Block, blockLimits, viewOf } from "./Block.ts"
+
+/** The memory of the objects that belong to a block. */
+const overheadBytes = 400
+/** One block in seventy is above the leaves, but each read needs them. */
+const innerShare = 1 / 5
+const chunkSlots = 64
+const ways = 4
+
+export class BlockCache {
+  private readonly slotBytes = blockLimits.bytes
+  private readonly sets: number
+  private readonly leaves: Array<Block | undefined>
+  private readonly sums: Int32Array
+  private chunk = new Uint8Array(0)
+  /** The blocks above the leaves, and leaves that are too long for a slot, oldest first. They keep their own bytes. */
+  private readonly others = new Map<number, Block>()
+  private otherBytesLeft: number
+
+  constructor(bytesMax: number) {
+    this.otherBytesLeft = innerShare * bytesMax
+    this.sets = Math.max(1, Math.floor(((1 - innerShare) * bytesMax) / (this.slotBytes + overheadBytes) / ways))
+    this.sums = new Int32Array(ways * this.sets)
+    this.leaves = new Array<Block | undefined>(ways * this.sets).fill(undefined)
+  }
+
+  inner(id: number, sum: number): Block | undefined {
+    const block = this.others.get(id)
+    return block?.sum === sum ? block : undefined
+  }
+
+  leaf(id: number, sum: number): Block | undefined {
+    for (let slot = ways * (id % this.sets), end = slot + ways; slot < end; slot++) {
+      const block = this.sums[slot] === sum ? this.leaves[slot] : undefined
+      if (block?.id !== id) continue
+      block.isUsed = true
+      return block
+    }
+    return this.inner(id, sum)
+  }
+
+  /** Adds a copy of the block, or the block itself. The argument stays valid. */
+  add(block: Block): void {
+    if (block.level > 0 || block.bytes.length !== this.slotBytes) {
+      this.addOther(block)
+      return
+    }
+    const slot = this.slotFor(block.id)
+    if (slot < 0) return
+    const old = this.leaves[slot]
+    const bytes = old?.bytes ?? this.allocate()
+    bytes.set(block.bytes)
+    this.leaves[slot] = new Block(bytes, old?.view ?? viewOf(bytes))
+    this.sums[slot] = block.sum
+  }
+
+  private addOther(block: Block): void {
+    const { others } = this
+    this.dropOther(others.get(block.id))
+    others.set(block.id, block)
+    this.otherBytesLeft -= block.bytes.length + overheadBytes
+    while (this.otherBytesLeft < 0 && others.size > 0) this.dropOther(others.values().next().value)
+  }
+
+  private dropOther(block: Block | undefined): void {
+    if (block === undefined) return
+    this.others.delete(block.id)
+    this.otherBytesLeft += block.bytes.length + overheadBytes
+  }
+
+  /**
+   * Prefers the slot of another version of the leaf, and then an empty one. Passes over leaves that a scan is in, or
+   * that were used since the last call. Returns -1 if no slot is left.
+   */
+  private slotFor(id: number): number {
+    const first = ways * (id % this.sets)
+    for (let at = first; at < first + ways; at++) {
+      const old = this.leaves[at]
+      if (old === undefined || (old.id === id && old.scans === 0)) return at
+    }
+    for (let at = first; at < first + ways; at++) {
+      const old = this.leaves[at]!
+      if (!old.isUsed && old.scans === 0) return at
+      old.isUsed = false
+    }
+    return -1
+  }
+
+  private allocate(): Uint8Array {
+    const { slotBytes } = this
+    if (this.chunk.length === 0) this.chunk = new Uint8Array(Math.min(chunkSlots, this.leaves.length) * slotBytes)
+    const bytes = this.chunk.subarray(0, slotBytes)
+    this.chunk = this.chunk.subarray(slotBytes)
+    return bytes
+  }
+}
