@@ -52,8 +52,8 @@ const lostVersion = encodeWrite({ type: "put", startTs: 0n })
 const lostRawValue = EMPTY
 const prefixes = { raw: keyspacePrefix("raw", KEYSPACE_ID_DEFAULT), txn: keyspacePrefix("txn", KEYSPACE_ID_DEFAULT) }
 const damagedValue = "its value is damaged"
-const otherDigest = "the rows do not match their digest, so the disk has lost or damaged a write"
-const noDigest = "the file has no digest for these rows, or damage prevents the comparison"
+const lostWrite = "the disk has lost or damaged a write"
+const unconfirmed = "the rows pass their checksums, but nothing shows that they are current"
 
 /** The fields that a version record and a lock have in common. */
 interface Change {
@@ -68,7 +68,7 @@ const withoutVersion = (key: Uint8Array): Uint8Array => (isVersioned(key) ? keyO
 
 export class Copy {
   readonly losses: Array<Loss> = []
-  /** Ranges whose copied rows pass their checksums, but could not be compared with a digest. */
+  /** Ranges whose copied rows pass their checksums, but may be outdated. */
   readonly unverified: Array<Loss> = []
   newestTs = 0n
   private readonly api: ApiVersion
@@ -103,8 +103,8 @@ export class Copy {
       // Missing long values do not make the range doubtful: each version refers to its value, so `finish` finds exactly
       // which values are missing.
       const lacksValues = type === "lacksRows" && cf === "default" && mode === "txn"
-      if (type === "unverified" || lacksValues) this.unverified.push({ type: "doubtful", ...range, cause: noDigest })
-      else this.losses.push({ type: "doubtful", ...range, cause: otherDigest })
+      if (type === "unverified" || lacksValues) this.unverified.push({ type: "doubtful", ...range, cause: unconfirmed })
+      else this.losses.push({ type: "doubtful", ...range, cause: lostWrite })
     }
   }
 

@@ -27,7 +27,7 @@ export interface Records {
   /** The rows, indexed by their key as a string. */
   readonly rows: ReadonlyMap<string, readonly [key: Uint8Array, value: Uint8Array]>
   readonly isWhole: boolean
-  /** True if the readable rows do not match their digest, so any of them may be older than it should be. */
+  /** True if the disk has lost or damaged a write, so that a readable row may be older than it should be. */
   readonly isOutdated: boolean
 }
 

@@ -88,7 +88,14 @@ const withOverflow = (pages: Pages, local: Buffer, first: number, length: number
 }
 
 /** Adds the cell at byte `start` to `page`, and returns its end. */
-const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page: TreePage): number => {
+const readCell = (
+  pages: Pages,
+  bytes: Buffer,
+  type: number,
+  start: number,
+  page: TreePage,
+  onlyId?: number
+): number => {
   const cursor = { at: start }
   if (type < types.indexLeaf) {
     page.children.push(bytes.readUInt32BE(start))
@@ -104,7 +111,7 @@ const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page
   const rest = localBytesMin + ((length - localBytesMin) % overflowBytes)
   const isLocal = length <= most
   const end = cursor.at + (isLocal ? length : (rest <= most ? rest : localBytesMin) + 4)
-  if (end > pageBytes) return end
+  if (end > pageBytes || (onlyId !== undefined && rowId !== onlyId)) return end
   const columns = isLocal
     ? readColumns(bytes, cursor.at, end)
     : withOverflow(pages, bytes.subarray(cursor.at, end - 4), bytes.readUInt32BE(end - 4), length)
@@ -112,9 +119,7 @@ const readCell = (pages: Pages, bytes: Buffer, type: number, start: number, page
   return end
 }
 
-export const readTreePage = (pages: Pages, number: number): TreePage => {
-  const bytes = pages.read(number)
-  const head = number === 1 ? fileHeadBytes : 0
+const decodePage = (pages: Pages, bytes: Buffer, head: number, onlyId?: number): TreePage => {
   const [type, count] = [bytes.readUInt8(head), bytes.readUInt16BE(head + 3)]
   const page: TreePage = { cells: [], children: [], lastRowIds: [], isWhole: false }
   if (!Object.values(types).includes(type)) return page
@@ -124,7 +129,7 @@ export const readTreePage = (pages: Pages, number: number): TreePage => {
   for (let at = pointers; at < Math.min(pointers + 2 * count, pageBytes); at += 2) {
     const start = bytes.readUInt16BE(at)
     if (start <= at || start > pageBytes - 4 || starts.has(start)) continue
-    const end = readCell(pages, bytes, type, start, page)
+    const end = readCell(pages, bytes, type, start, page, onlyId)
     if (end <= pageBytes) starts.add(start)
     filled += Math.max(4, end - start)
   }
@@ -136,6 +141,18 @@ export const readTreePage = (pages: Pages, number: number): TreePage => {
   }
   page.isWhole = filled === pageBytes && starts.size === count
   return page
+}
+
+export const readTreePage = (pages: Pages, number: number): TreePage =>
+  decodePage(pages, pages.read(number), number === 1 ? fileHeadBytes : 0)
+
+/**
+ * The cells of a leaf of a table with row ids, or none if the page is of another type. With `rowId`, the long records of
+ * other rows are not read.
+ */
+export const readTableLeaf = (pages: Pages, number: number, rowId?: number): ReadonlyArray<Cell> => {
+  const bytes = pages.read(number)
+  return bytes[0] === types.tableLeaf ? decodePage(pages, bytes, 0, rowId).cells : []
 }
 
 export const isInterior = (pages: Pages, number: number): boolean =>

@@ -1,12 +1,12 @@
 /** What can still be read of `data.db` and its journal. */
-import { type ColumnFamily, isSumOfKey, rowSum } from "@reefkv/engine"
+import type { ColumnFamily, KeyRange } from "@reefkv/engine"
 import { dataRole, filePath } from "../info/storeFile.ts"
-import type { Cell } from "./cells.ts"
-import { DigestComparison, type Mismatch, readDigests, type StoredDigests } from "./digests.ts"
+import { blockLayout } from "./blocks.ts"
 import { type Batches, batchesAfter } from "./journals.ts"
 import { Pages } from "./Pages.ts"
-import { findRoots, type Roots } from "./roots.ts"
-import { gap, type Watcher, walkTree } from "./trees.ts"
+import { findRoots, hasRowTables, type Roots } from "./roots.ts"
+import { rowLayout } from "./rows.ts"
+import { gap, walkTree } from "./trees.ts"
 
 export type Finding =
   | { readonly type: "row"; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -15,11 +15,22 @@ export type Finding =
   /** Rows between these keys may be lost. An empty key means unbounded. */
   | { readonly type: "gap"; readonly after: Uint8Array; readonly before: Uint8Array }
 
+/** A range of keys whose rows nothing confirms. An empty `end` means unbounded. */
+export interface Mismatch extends KeyRange {
+  /**
+   * - `differs`: the rows may not be those that were written.
+   * - `lacksRows`: like `differs`, and there are fewer rows than expected.
+   * - `unverified`: the rows pass their own checksums, but the block or digest that would confirm them is missing, or
+   *   it also covers rows that are unreadable.
+   */
+  readonly type: "differs" | "lacksRows" | "unverified"
+}
+
 /** The readable data of an engine. Reading it changes no file. */
 export interface Remains {
   /**
-   * Yields the findings of one family. After the last finding, an engine with digests calls `onMismatch` for each range
-   * that its digest does not confirm.
+   * Yields the findings of one family. A later row replaces an earlier one with the same key. `onMismatch` is called
+   * for each range whose rows may be outdated.
    */
   readonly read: (cf: ColumnFamily, onMismatch?: (mismatch: Mismatch) => void) => Iterable<Finding>
   readonly batches: Batches
@@ -28,113 +39,36 @@ export interface Remains {
   readonly close: () => void
 }
 
-const noBound = new Uint8Array(0)
-
-/** Returns column `at` of a cell, skipping the id column that comes first in a table with row ids. */
-const columnOf = ({ columns, rowId }: Cell, at: number) => columns[rowId === undefined ? at : at + 1]
-/** Returns the key of a cell. The key must already have passed its checksum. */
-const keyOf = (cell: Cell): Buffer => columnOf(cell, 0) as Buffer
-
-const isWholeRow = (cell: Cell): boolean => {
-  const value = columnOf(cell, 2)
-  return value instanceof Uint8Array && rowSum(keyOf(cell), value) === Number(columnOf(cell, 1))
+/** Reads the rows of one layout of `data.db`. */
+export interface Layout extends Pick<Remains, "read"> {
+  /** The last batch that the digests contain, if the file has any. */
+  readonly lastBatch?: number | undefined
 }
 
-function* withBounds(
-  steps: Iterable<Cell | typeof gap>,
-  readValue: (cell: Cell) => Uint8Array | undefined
-): Generator<Finding> {
-  let after: Uint8Array = noBound
-  let isInGap = false
-  for (const step of steps) {
-    const key = step === gap ? undefined : columnOf(step, 0)
-    if (step === gap || !(key instanceof Uint8Array)) {
-      isInGap = true
-      continue
-    }
-    if (isInGap) yield { type: "gap", after, before: key }
-    const value = readValue(step)
-    yield value === undefined ? { type: "key", key } : { type: "row", key, value }
-    after = key
-    isInGap = false
+const infoText = (pages: Pages, roots: Roots, name: string): string | undefined => {
+  for (const step of walkTree(pages, roots.get("table store_info"), () => true)) {
+    if (step !== gap && step.columns[0] === name) return String(step.columns[1])
   }
-  if (isInGap) yield { type: "gap", after, before: noBound }
-}
-
-function* readFamily(
-  pages: Pages,
-  roots: Roots,
-  digests: StoredDigests,
-  cf: ColumnFamily,
-  onMismatch?: (mismatch: Mismatch) => void
-): Generator<Finding> {
-  const comparison = new DigestComparison(digests, cf)
-  const index = roots.get(`index cf_${cf}`)
-  let hasRowIds = index !== undefined
-  const hasKey = (cell: Cell): boolean => {
-    const key = columnOf(cell, 0)
-    if (cf === "default" || cf === "raw") hasRowIds ||= cell.rowId !== undefined
-    if (!(key instanceof Uint8Array) || hasRowIds !== (cell.rowId !== undefined)) return false
-    return isSumOfKey(Number(columnOf(cell, 1)), key)
-  }
-  const checkedValue = (cell: Cell): Uint8Array | undefined => {
-    const value = columnOf(cell, 2)
-    if (!(value instanceof Uint8Array)) return undefined
-    const isIntact = isWholeRow(cell)
-    comparison.addRow(keyOf(cell), Number(columnOf(cell, 1)), value, isIntact)
-    return isIntact ? value : undefined
-  }
-  const onOutdated = () => comparison.noteOutdatedPage()
-  const walkTable = (onStray: Watcher["onStray"]) =>
-    walkTree(pages, roots.get(`table cf_${cf}`), hasKey, { onOutdated, onStray })
-  const strays = new Map<string, Cell>()
-  const steps = walkTable((cell) => isWholeRow(cell) && strays.set(keyOf(cell).toString("latin1"), cell))
-  let needsIndex = false
-  for (const finding of withBounds(steps, checkedValue)) {
-    if (finding.type === "gap" && hasRowIds) needsIndex = true
-    else {
-      if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
-      yield finding
-    }
-  }
-  // A stray cell (see `Watcher`) may be an old copy, so it is used only if its key has no other intact row.
-  for (const step of strays.size > 0 ? walkTable(() => {}) : []) {
-    if (step !== gap && isWholeRow(step)) strays.delete(keyOf(step).toString("latin1"))
-  }
-  const admitted = [...strays.values()].filter((cell) => comparison.admitsStray(keyOf(cell)))
-  yield* withBounds(admitted, checkedValue)
-  // A table with row ids is in insertion order, so only its index shows which keys are missing.
-  const isEntry = ({ columns }: Cell) => columns.length === 2
-  const indexed = needsIndex ? walkTree(pages, index, isEntry, { onOutdated, onStray() {} }) : []
-  for (const finding of withBounds(indexed, () => undefined)) {
-    if (finding.type === "gap") comparison.addGap(finding.after, finding.before)
-    else comparison.addIndexed(finding.key)
-    yield finding
-  }
-  for (const mismatch of comparison.mismatches()) onMismatch?.(mismatch)
+  return undefined
 }
 
 /** Reads a number from `store_info`. Returns 0 if it is missing. */
-export const infoNumber = (pages: Pages, roots: Roots, name: string): number => {
-  for (const step of walkTree(pages, roots.get("table store_info"), () => true)) {
-    if (step !== gap && step.columns[0] === name) return Number(step.columns[1]) || 0
-  }
-  return 0
-}
+export const infoNumber = (pages: Pages, roots: Roots, name: string): number =>
+  Number(infoText(pages, roots, name)) || 0
 
 export const sqliteRemains = (directory: string): Remains => {
   const path = filePath(directory, dataRole)
   const pages = new Pages(path)
   try {
     const roots = findRoots(pages, dataRole, path)
-    const digests = readDigests(pages, roots)
+    const layout = hasRowTables(roots) ? rowLayout(pages, roots) : blockLayout(pages, infoText(pages, roots, "roots"))
     const lastBatch = infoNumber(pages, roots, "last_batch")
     // Check that the digests are current. Outdated digests would confirm rows that are outdated too.
-    const areDigestsOld = digests.lastBatch !== undefined && digests.lastBatch < lastBatch
-    const batches = batchesAfter(path, Math.max(lastBatch, digests.lastBatch ?? 0))
+    const areDigestsOld = layout.lastBatch !== undefined && layout.lastBatch < lastBatch
+    const batches = batchesAfter(path, Math.max(lastBatch, layout.lastBatch ?? 0))
     const isPartlyFlushed = infoNumber(pages, roots, "needed_batch") > batches.last
     return {
-      read: (cf, onMismatch) => readFamily(pages, roots, digests, cf, onMismatch),
+      read: layout.read,
       batches,
       doubt: [
         pages.isLogDamaged && "data.db-wal is damaged",

@@ -1,5 +1,5 @@
-/** Compares the rows that a salvage finds in `data.db` with the file's digests (digest/RangeDigest.ts). */
-import { type ColumnFamily, compareBytes, type KeyRange, rowSum } from "@reefkv/engine"
+/** Compares the rows that a salvage finds in `data.db` of versions 1 to 4 with the file's digests (rows/digests.ts). */
+import { type ColumnFamily, compareBytes, rowSum } from "@reefkv/engine"
 import {
   addTotals,
   differenceOf,
@@ -9,22 +9,12 @@ import {
   type Totals,
   unknown,
   weightOf
-} from "../digest/RangeDigest.ts"
+} from "../rows/digests.ts"
 import type { Cell } from "./cells.ts"
+import type { Mismatch } from "./data.ts"
 import type { Pages } from "./Pages.ts"
 import type { Roots } from "./roots.ts"
 import { gap, walkTree } from "./trees.ts"
-
-/** A range of keys whose rows no digest confirms. An empty `end` means unbounded. */
-export interface Mismatch extends KeyRange {
-  /**
-   * - `differs`: the rows are not those that were written.
-   * - `lacksRows`: like `differs`, and there are fewer rows than expected.
-   * - `unverified`: the range has no digest yet, its digest is unreadable, or it counts rows that are unreadable. The
-   *   checksums of those rows are lost with them, so the remaining rows cannot be compared.
-   */
-  readonly type: "differs" | "lacksRows" | "unverified"
-}
 
 interface StoredDigest {
   readonly position: Uint8Array

@@ -17,17 +17,25 @@ const rootsIn = (rows: ReadonlyArray<ReadonlyArray<Column>>): ReadonlyArray<Root
     type === "view" || type === "trigger" ? [] : [[`${type} ${table}`, Number(page)] as const]
   )
 
-/** The roots of a new file, without and with the table of digests, which the files of older releases lack. */
-const rootsOfNewFile = (role: FileRole): readonly [Roots, Roots] => {
+/** The B-trees of version 4 of `data.db`, in the order of their root pages. */
+const rowTrees = [
+  ...["table __drizzle_migrations", "index __drizzle_migrations", "table store_info"],
+  ...["table cf_default", "index cf_default", "table cf_lock", "table cf_write", "table cf_raft"],
+  ...["table cf_raw", "index cf_raw", "table cf_raw_lock", "table cf_raw_write"]
+]
+const inOrder = (names: ReadonlyArray<string>): Roots => new Map(names.map((name, i) => [name, 3 + i]))
+
+/** The roots that a new file has had in any release. The files of older releases lack the table of digests. */
+const rootsOfNewFiles = (role: FileRole): ReadonlyArray<Roots> => {
   const db = new Database(":memory:")
   const roots = () => new Map(rootsIn(db.prepare<[], Array<Column>>("SELECT * FROM sqlite_schema").raw().all()))
   try {
     db.pragma("auto_vacuum = INCREMENTAL")
     migrate(db, role)
-    const without = roots()
-    if (role === raftRole) db.exec(createLogDigests())
-    else role.addDigests?.(db)
-    return [without, roots()]
+    const migrated = roots()
+    if (role !== raftRole) return [migrated, inOrder(rowTrees), inOrder([...rowTrees, "table row_digest"])]
+    db.exec(createLogDigests())
+    return [migrated, roots()]
   } finally {
     db.close()
   }
@@ -47,19 +55,22 @@ const asMigrated = (layout: Roots): Roots => {
 /** The root pages, by names such as `table cf_write` and `index cf_default`. */
 export type Roots = ReadonlyMap<string, number>
 
+/** True for versions 1 to 4 of `data.db`. Their number in the file's header has no checksum, and may be lost. */
+export const hasRowTables = (roots: Roots): boolean => roots.keys().some((name) => name.includes(" cf_"))
+
 /** Finds the root page of each table and index. Throws EngineError if a newer release has written the file. */
 export const findRoots = (pages: Pages, role: FileRole, path: string): Roots => {
   const rowsOf = (root: number | undefined) =>
     [...walkTree(pages, root, ({ columns }) => columns.length > 0)].flatMap((step) =>
       step === gap ? [] : [step.columns]
     )
-  const layouts = rootsOfNewFile(role)
+  const layouts = rootsOfNewFiles(role)
   const found = rootsIn(rowsOf(1))
   // Keep only plausible roots. With a pointer map, the roots are consecutive pages from page 3 on. No name or page may
   // appear twice.
   const valid = found.filter(
     ([name, page]) =>
-      layouts[1].has(name) &&
+      layouts.some((layout) => layout.has(name)) &&
       (!pages.hasPointerMap || (page >= 3 && page < 3 + Math.max(pages.roots, found.length))) &&
       found.filter((other) => other[0] === name || other[1] === page).length === 1
   )
