@@ -6,15 +6,14 @@
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as data from "../src/queries/data.ts"
-import * as digests from "../src/queries/digests.ts"
+import * as blocks from "../src/queries/blocks.ts"
 import * as info from "../src/queries/info.ts"
 import * as logDigests from "../src/queries/logDigests.ts"
 import * as raft from "../src/queries/raft.ts"
+import * as rowTables from "../src/queries/rowTables.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { family, type Query } from "../src/schema/text.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
-import { withSharedStatements } from "./sharedStatements.ts"
 
 const json = (value: unknown): string => JSON.stringify(value, null, 2)
 const headOf = (folder: string): string => `/** Generated from src/${folder} by \`bun run generate\`; do not edit. */`
@@ -52,7 +51,7 @@ const forAnyFamily = (texts: Query["texts"]): Query["texts"] | undefined => {
 const modules = {
   "statements.ts": [
     `${headOf("queries")}\nimport type { ColumnFamily } from "@reefkv/engine"`,
-    ...[data, digests, info, logDigests, raft].flatMap((queries) => Object.entries(queries)).map(functionOf)
+    ...[blocks, info, logDigests, raft, rowTables].flatMap((queries) => Object.entries(queries)).map(functionOf)
   ],
   "migrations.ts": [
     `${headOf("schema")}\nimport type { Migrations } from "../file/migrate.ts"`,
@@ -61,8 +60,7 @@ const modules = {
   ]
 }
 
-for (const [name, [head, ...declarations]] of Object.entries(modules)) {
-  const parts = [head, ...withSharedStatements(declarations)]
+for (const [name, parts] of Object.entries(modules)) {
   const [path, text] = [join(import.meta.dir, "../src/generated", name), `${parts.join("\n\n")}\n`]
   if (!process.argv.includes("--check")) writeFileSync(path, text)
   else if (readFileSync(path, "utf8") !== text) {

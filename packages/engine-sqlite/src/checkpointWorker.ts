@@ -8,10 +8,10 @@ import { FileServant, type WorkerFile, type WorkerRequest } from "./worker/worke
 
 if (parentPort === null) throw new Error("checkpointWorker runs as a worker of a store only")
 const port = parentPort
-const { cacheBytes, path, statements }: WorkerFile = workerData
+const { cacheBytes, path }: WorkerFile = workerData
 
 const db = connect(path, { cacheBytes, readonly: false })
-const servant = new FileServant(db, path, () => statements)
+const servant = new FileServant(db, path)
 
 /**
  * Runs a minor garbage collection after each request, because Bun would let tens of megabytes of garbage accumulate.

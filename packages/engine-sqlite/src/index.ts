@@ -14,7 +14,7 @@ export { type Finding, type Mismatch, type Remains, sqliteRemains } from "./salv
 export { batchesAfter } from "./salvage/journals.ts"
 export { logRemains, wasLeftOpen } from "./salvage/log.ts"
 export { readFileSectors } from "./salvage/sectors.ts"
-export { cfDefault, cfLock, cfRaft, cfWrite, dataSchema } from "./schema/data.ts"
+export { dataSchema } from "./schema/data.ts"
 export { raftEntry, raftGroup, raftSchema } from "./schema/raft.ts"
 export { storeInfo } from "./schema/storeInfo.ts"
 export type { SqliteEngineHandle } from "./store/SqliteEngine.ts"

@@ -15,7 +15,7 @@ export const tinySqliteOptions = (random: Random): Omit<SqliteOptions, "director
   isStaggered: false,
   logJournalBytes: pick(random, [2_000, 8_000, 30_000]),
   cacheBytes: pick(random, [8_192, 65_536]),
-  rowCacheBytes: pick(random, [0, 1_000, 50_000]),
+  blockCacheBytes: pick(random, [0, 20_000, 200_000]),
   versionCacheBytes: pick(random, [1_200, 48_000]),
   entryCacheBytes: pick(random, [0, 2_000]),
   snapshotConnectionsMax: 1 + random(3),
@@ -26,7 +26,7 @@ export const tinySqliteOptions = (random: Random): Omit<SqliteOptions, "director
 export const lowerSqliteLimits = (random: Random): Disposable =>
   overrideLimits([
     [flushLimits, { pieceBytes: pick(random, [256, 4_096, 65_536]) }],
-    [clearLimits, { rows: pick(random, [2, 16, 8_192]) }],
+    [clearLimits, { blocks: pick(random, [1, 4, 2_048]) }],
     [
       spaceLimits,
       { worthBytes: pick(random, [0, 8_192]), checkedHereBytesMax: pick(random, [0, unlimited, unlimited]) }
@@ -40,5 +40,5 @@ export const lowerSqliteLimits = (random: Random): Disposable =>
       }
     ],
     [copyLimits, { stepBytes: pick(random, [8_192, 200_000]) }],
-    [checkLimits, { stepBytes: pick(random, [100_000, unlimited]) }]
+    [checkLimits, { stepBytes: pick(random, [8_192, unlimited]) }]
   ])

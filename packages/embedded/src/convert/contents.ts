@@ -4,7 +4,7 @@
  */
 
 import { KvError } from "@reefkv/client"
-import { peekIdent, readStoredStore } from "@reefkv/core"
+import { peekIdent } from "@reefkv/core"
 import {
   allFamilies,
   type ColumnFamily,
@@ -118,20 +118,6 @@ export const verifyContents = Effect.fnUntraced(function* ({ engine, explain, ra
   if (damage !== undefined) return yield* explain(damage)
 })
 
-/**
- * Aligns the target's digest ranges with the region boundaries, as in a running store, so that a later mismatch affects
- * only one region.
- */
-const alignDigests = ({ engine, raftLog }: Contents, { digests }: EngineService): void => {
-  if (digests === undefined || raftLog === undefined) return
-  const keys = (readStoredStore(engine, raftLog)?.regions ?? [])
-    .flatMap(({ region }) => [region.startKey, region.endKey])
-    .filter((key) => key.length > 0)
-    .sort(Buffer.compare)
-    .filter((key, i, all) => Buffer.compare(key, all[i - 1] ?? EMPTY) !== 0)
-  digests.setBoundaries(() => keys)
-}
-
 export interface Counts {
   rows: number
   groups: number
@@ -146,7 +132,6 @@ export const copyContents = Effect.fnUntraced(function* (from: Contents, to: Con
     const message = `the store has API version dual, which needs an engine with raw families, and ${to.engine.kind} has none`
     return yield* new KvError({ reason: "refused", message })
   }
-  yield* Effect.try({ try: () => alignDigests(from, to.engine), catch: from.explain })
   const total = yield* estimateItems(from)
   const counts: Counts = { rows: 0, groups: 0, entries: 0 }
   const next = batchesOf(from)

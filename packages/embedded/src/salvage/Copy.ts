@@ -270,7 +270,7 @@ export class Copy {
     const deletions: Array<readonly [key: Uint8Array, startTs: bigint]> = []
     const storedEnd = encodeMemcomparable(end)
     let previous: Uint8Array = EMPTY
-    for (const [key, , value] of this.to.write.rowsFrom(encodeMemcomparable(start))) {
+    for (const [key, value] of this.to.write.rowsFrom(encodeMemcomparable(start))) {
       if (compareBytes(key, storedEnd) >= 0) break
       const [stored, write] = [keyOfVersioned(key), decodeWrite(value)]
       if (!isChange(write)) continue
@@ -289,7 +289,7 @@ export class Copy {
    * keys of its transaction, which may be damaged.
    */
   private checkLocks(): void {
-    for (const [stored, , value] of [...this.to.lock.rowsFrom(EMPTY)]) {
+    for (const [stored, value] of [...this.to.lock.rowsFrom(EMPTY)]) {
       const lock = decodeStoredLock(value)
       if (lock.type !== "put" && lock.type !== "delete") continue
       if (this.lacksValue(stored, lock)) this.to.lock.put(stored, encodeLock({ ...lock, type: "delete" }))

@@ -17,10 +17,10 @@ export interface SqliteOptions {
    * otherwise all flush at the same time, which would slow down every quorum. Default false.
    */
   readonly isStaggered?: boolean
-  /** Page cache of the connection for `latest` reads. Default 4.5 MiB. */
+  /** Page cache of the connection for `latest` reads. Default 3 MiB. */
   readonly cacheBytes?: number
-  /** Memory for single rows that `latest` has read, so that the next reads need no call to SQLite. Default 12 MiB. */
-  readonly rowCacheBytes?: number
+  /** Memory for verified blocks, so that the next reads need no call to SQLite. Default 22.5 MiB. */
+  readonly blockCacheBytes?: number
   /**
    * Page cache of the raft log. Default 768 KiB, which is enough: appends write at the end of the file, and recent entries
    * are read from the cache of `entryCacheBytes`.
@@ -70,7 +70,7 @@ export interface SqliteOptions {
   readonly defersMark?: boolean
   /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
   readonly entryCacheBytes?: number
-  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 18 MiB. */
+  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 9 MiB. */
   readonly versionCacheBytes?: number
   /** Page cache of the worker thread, which reads and writes pages in key order. Default 1.5 MiB. */
   readonly workerCacheBytes?: number
@@ -89,12 +89,12 @@ const tableBytesMax = 256 * mib
 
 /** How a store divides its memory for caches and memtables (`[storage] cache-size`). The shares add up to at most all of it. */
 export const sharesOf = (bytes: number) => ({
-  // This page cache can be small, because the operating system caches the file too.
-  cacheBytes: (bytes * 3) / 64,
-  rowCacheBytes: bytes / 8,
-  versionCacheBytes: (bytes * 3) / 16,
-  // During a flush, the next memtable takes up to half of this size in addition. Each flush changes most pages of a
-  // large index, so fewer and larger memtables are much cheaper.
+  // This page cache is for the inner pages of SQLite's B-tree. Its leaves are the blocks, which have their own cache.
+  cacheBytes: bytes / 32,
+  blockCacheBytes: (bytes * 15) / 64,
+  versionCacheBytes: (bytes * 3) / 32,
+  // During a flush, the next memtable takes up to half of this size in addition. Each flush changes most blocks of a
+  // large tree, so fewer and larger memtables are much cheaper.
   tableBytes: Math.min((bytes * 3) / 8, tableBytesMax),
   entryCacheBytes: (bytes * 3) / 64,
   workerCacheBytes: bytes / 64,

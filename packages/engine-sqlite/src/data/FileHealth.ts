@@ -1,6 +1,5 @@
 /** Tracks the health of `data.db`: known corruption, failures of background work, and the results of page checks. */
 
-import { isShortage } from "@reefkv/base"
 import { closedError, EngineError, type EngineService, type WriteOp } from "@reefkv/engine"
 import { Effect } from "effect"
 import { checkPages, isUnreadableInCheck } from "../file/checkPages.ts"
@@ -123,17 +122,6 @@ export class FileHealth {
     return Effect.map(this.runPageCheck(), () => {
       this.hasUnreadablePage = false
       this.failedBackgroundChecks = 0
-    })
-  }
-
-  /**
-   * Checks the pages before a background copy. No caller waits for the result, so a failure is reported to the listener
-   * of `watchPageChecks`.
-   */
-  checkPagesBeforeCopy(): Effect.Effect<void, EngineError> {
-    return Effect.mapError(this.checkPages(), (error) => {
-      if (error.reason === "corrupt" || (error.reason === "io" && !isShortage(error))) this.onBackgroundCheckFailed()
-      return error
     })
   }
 

@@ -3,45 +3,80 @@
  * All writes between two commits are one transaction of SQLite.
  */
 
-import { type ColumnFamily, perFamily, rowSum } from "@reefkv/engine"
-import type { Database } from "better-sqlite3"
+import { type ColumnFamily, compareBytes, perFamily, rowSum, successor, type WriteOp } from "@reefkv/engine"
+import { noBytes } from "../blocks/Block.ts"
+import { BlockCache } from "../blocks/BlockCache.ts"
+import { errorOfFinding, TreeReader } from "../blocks/TreeReader.ts"
 import { usualCacheBytes } from "../contract/options.ts"
-import { columnsPerRow, DigestedRows, putsAtOnce } from "../digest/DigestedRows.ts"
-import type { RunningDigest } from "../digest/RunningDigest.ts"
 import { OpenFile } from "../file/OpenFile.ts"
-import { getValue, rowSums, rowsFrom } from "../generated/statements.ts"
 import { dataRole, filePath } from "../info/storeFile.ts"
+import { TreeFile } from "../trees/TreeFile.ts"
 import { removeDraft } from "../worker/Draft.ts"
-import { writerStatements } from "../worker/writerStatements.ts"
 import { openDirectory } from "./storeDirectory.ts"
 
 /** The fraction of the store's cache budget that the load uses for SQLite's page cache. */
 const cacheShare = 1 / 6
-const firstKey = Buffer.alloc(0)
-const noLimit = -1
+const blockCacheBytes = 1024 * 1024
+/** The size of the keys and values that a family buffers for writing, and that `rowsFrom` reads at a time. */
+const pieceBytes = 512 * 1024
 
-const openFamily = (db: Database, written: DigestedRows, cf: ColumnFamily) => {
-  const getOne = db.prepare<[Uint8Array], Uint8Array>(getValue(cf)).pluck()
-  const stored = db.prepare<[Uint8Array], [key: Uint8Array, sum: number, value: Uint8Array]>(rowsFrom(cf)).raw()
-  let columns: Array<Uint8Array | number> = []
+type KeyOp = Extract<WriteOp, { readonly key: Uint8Array }>
+type Row = readonly [key: Uint8Array, value: Uint8Array]
+
+const openFamily = (trees: TreeFile, reader: TreeReader, cf: ColumnFamily) => {
+  const pending: Array<KeyOp> = []
+  let pendingBytes = 0
   let run: { readonly start: Uint8Array; rows: number; sum: number } | undefined
+  const write = (ops: ReadonlyArray<WriteOp>): void => {
+    trees.write(ops)
+    reader.onTransactionEnd()
+  }
+  const flush = (): void => {
+    pendingBytes = 0
+    // The sort is stable, so the last operation on a key wins.
+    if (pending.length > 0) write(pending.splice(0).sort((a, b) => compareBytes(a.key, b.key)))
+  }
+  const add = (op: KeyOp, bytes: number): void => {
+    pending.push(op)
+    pendingBytes += bytes
+    if (pendingBytes >= pieceBytes) flush()
+  }
+  const writeRange = (op: WriteOp): void => {
+    flush()
+    write([op])
+  }
+  function* rowsFrom(first: Uint8Array): Generator<Row> {
+    for (let start = first, isFull = true; isFull;) {
+      flush()
+      const rows: Array<Row> = []
+      let bytes = 0
+      reader.cursor(cf, { start, end: noBytes, limit: Number.MAX_SAFE_INTEGER }, (cursor) => {
+        const row = [cursor.key(), cursor.readValue?.() ?? cursor.value()] as const
+        rows.push(row)
+        bytes += row[0].length + row[1].length
+        return bytes < pieceBytes
+      })
+      isFull = bytes >= pieceBytes
+      if (isFull) start = successor(rows.at(-1)![0])
+      yield* rows
+    }
+  }
   return {
-    /** The row may be buffered until the end of `write`. */
+    /** The arrays must not change until the end of `write`. */
     put: (key: Uint8Array, value: Uint8Array): void => {
-      const sum = rowSum(key, value)
       run ??= { start: key, rows: 0, sum: 0 }
       run.rows++
-      run.sum = (run.sum + sum) >>> 0
-      if (columns.push(key, sum, value) < putsAtOnce * columnsPerRow) return
-      const full = columns
-      columns = []
-      written.put(cf, full)
+      run.sum = (run.sum + rowSum(key, value)) >>> 0
+      add({ type: "put", cf, key, value }, key.length + value.length)
     },
-    delete: (key: Uint8Array): void => written.delete(cf, key),
-    deleteRange: (start: Uint8Array, end: Uint8Array): void => written.deleteRange({ cf, start, end }),
-    get: (key: Uint8Array): Uint8Array | undefined => getOne.get(key),
-    rowsFrom: (start: Uint8Array) => stored.iterate(start),
-    clear: (): void => written.deleteRange({ cf, start: firstKey, end: undefined }),
+    delete: (key: Uint8Array): void => add({ type: "delete", cf, key }, key.length),
+    deleteRange: (start: Uint8Array, end: Uint8Array): void => writeRange({ type: "deleteRange", cf, start, end }),
+    clear: (): void => writeRange({ type: "deleteFrom", cf, start: noBytes }),
+    get: (key: Uint8Array): Uint8Array | undefined => {
+      flush()
+      return reader.get(cf, key)
+    },
+    rowsFrom,
     beginRun: (): void => {
       run = undefined
     },
@@ -52,15 +87,13 @@ const openFamily = (db: Database, written: DigestedRows, cf: ColumnFamily) => {
     isAsWritten: (): boolean => {
       if (run === undefined) return true
       let [rows, sum] = [0, 0]
-      for (const [key, , value] of stored.iterate(run.start)) {
+      for (const [key, value] of rowsFrom(run.start)) {
         sum = (sum + rowSum(key, value)) >>> 0
         if (++rows === run.rows) break
       }
       return rows === run.rows && sum === run.sum
     },
-    flush: (): void => {
-      while (columns.length > 0) written.put(cf, columns.splice(0, columnsPerRow))
-    }
+    flush
   }
 }
 
@@ -70,7 +103,8 @@ export class BulkLoad {
   private readonly file: OpenFile
   private readonly release: () => void
   private readonly families: LoadedFamilies
-  private readonly digest: RunningDigest
+  private readonly trees: TreeFile
+  private readonly reader: TreeReader
 
   constructor(directory: string, storeCacheBytes?: number) {
     const { memtables, release } = openDirectory(directory, [dataRole])
@@ -89,42 +123,45 @@ export class BulkLoad {
       release()
       throw cause
     }
-    const rows = new DigestedRows(this.file.db, writerStatements())
-    this.digest = rows.digest
-    this.families = perFamily((cf) => openFamily(this.file.db, rows, cf))
+    this.trees = new TreeFile(this.file.db)
+    this.reader = new TreeReader(this.trees.table, new BlockCache(blockCacheBytes), this.file.db.name, () => {})
+    this.families = perFamily((cf) => openFamily(this.trees, this.reader, cf))
   }
 
   /**
-   * Runs `change` in the current transaction, and begins a transaction if none is open. `change` must call `flush`
-   * before it reads or deletes a key that it has put. If `write` throws, the caller must close the load.
+   * Runs `change` in the current transaction, and begins a transaction if none is open. If `write` throws, the caller
+   * must close the load.
    */
   write<A>(change: (families: LoadedFamilies) => A): A {
     const { db, wal } = this.file
     wal.open()
     if (!db.inTransaction) {
-      this.digest.begin()
+      this.trees.begin()
       for (const family of Object.values(this.families)) family.beginRun()
     }
     const result = change(this.families)
     for (const family of Object.values(this.families)) family.flush()
+    const [damage] = this.trees.found
+    if (damage !== undefined) throw errorOfFinding(damage, db.name)
     return result
   }
 
   count(cf: ColumnFamily): number {
-    return Number(this.file.db.prepare(rowSums(cf, false)).pluck().get(firstKey, noLimit))
+    return this.trees.table.roots().totals(cf).keys
   }
 
   /** The writes are durable on return. */
   commit(): void {
     const { db, wal } = this.file
     if (!db.inTransaction) return
-    this.digest.commitLoaded()
+    this.trees.commit()
     wal.sync()
     db.pragma("wal_checkpoint(PASSIVE)")
   }
 
   rollback(): void {
-    this.digest.rollback()
+    this.trees.rollback()
+    this.reader.onTransactionEnd()
   }
 
   /**
@@ -132,19 +169,10 @@ export class BulkLoad {
    * `OpenFile.close`.
    */
   close(options: { readonly checkpoint: boolean }): void {
-    let checkpoint = false
     try {
-      if (options.checkpoint) {
-        this.digest.rollback()
-        this.digest.endLoad()
-        checkpoint = true
-      }
+      this.file.close(options)
     } finally {
-      try {
-        this.file.close({ checkpoint })
-      } finally {
-        this.release()
-      }
+      this.release()
     }
   }
 }

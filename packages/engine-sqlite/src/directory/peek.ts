@@ -6,30 +6,28 @@
 import { closeSync, existsSync, openSync, readSync } from "node:fs"
 import {
   type ColumnFamily,
-  damagedRange,
   damagedRow,
   type EngineError,
   emptyPeek,
   type Peek,
   rowSum,
-  successor,
   type WriteOp
 } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { Effect, type Scope } from "effect"
+import { BlockCache } from "../blocks/BlockCache.ts"
+import { TreeReader } from "../blocks/TreeReader.ts"
 import { busyTimeoutMs } from "../contract/options.ts"
-import { RangeChecker } from "../digest/RangeChecker.ts"
-import { type FamilyRange, firstKey } from "../digest/RangeDigest.ts"
 import { prepareLogFiles, prepareRows } from "../file/connection.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { getRow, getValue } from "../generated/statements.ts"
-import { dataRole, type FileInfo, type FileRole, filePath, raftRole } from "../info/storeFile.ts"
+import { blocksVersion, dataRole, type FileInfo, type FileRole, filePath, raftRole } from "../info/storeFile.ts"
 import { format } from "../journal/Journal.ts"
 import { absentFiles, journalPath, sides } from "../journal/JournalFiles.ts"
 import { readOps } from "../journal/opsCodec.ts"
 import type { RecordFormat } from "../journal/RecordFormat.ts"
 import { logFormat } from "../log/journalRecords.ts"
-import { writerStatements } from "../worker/writerStatements.ts"
+import { TreeTable } from "../trees/TreeTable.ts"
 import { checkDirectory, checkFiles, journalMemTables, journalRecords, keepLogFiles } from "./storeDirectory.ts"
 import { lockOf } from "./storeLock.ts"
 
@@ -112,12 +110,14 @@ const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => 
       .flatMap(({ batches }) => batches.flatMap(readOps))
     return ops
   }
-  const absences: Array<FamilyRange> = []
+  // No transaction is needed, because the lock excludes every writer.
+  const trees =
+    info.version < blocksVersion ? undefined : new TreeReader(new TreeTable(db), new BlockCache(0), path, () => {})
   const inFile = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
+    if (trees !== undefined) return trees.get(cf, key)
     const hasSums = info.version >= sumsVersion
     const row = prepareRows<readonly [Uint8Array, number?]>(db, hasSums ? getRow(cf) : getValue(cf)).get(key)
     if (row !== undefined && hasSums && row[1] !== rowSum(key, row[0])) throw damagedRow(cf, key, path)
-    if (row === undefined) absences.push({ cf, start: key, end: successor(key) })
     return row?.[0]
   }
   const get = (cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined => {
@@ -128,13 +128,7 @@ const peekInto = (db: Database.Database, path: string, info: FileInfo): Peek => 
   return {
     get: (cf, key) => reading(() => get(cf, key)),
     getConstant: (cf, key) => reading(() => inFile(cf, key) ?? get(cf, key)),
-    isEmpty: () => info.empty && reading(journal).length === 0,
-    confirmAbsences: () => {
-      const checker = new RangeChecker(db, writerStatements())
-      const [found] = reading(() => absences.flatMap((range) => checker.mismatchesIn(range)))
-      if (found === undefined) return
-      throw damagedRange(found.cf, { start: found.start, end: found.end ?? firstKey }, found.cause, path)
-    }
+    isEmpty: () => info.empty && reading(journal).length === 0
   }
 }
 

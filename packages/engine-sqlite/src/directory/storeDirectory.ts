@@ -13,6 +13,7 @@ import { sizeOf } from "../file/fileSpace.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { walMisfit } from "../file/walMisfit.ts"
 import {
+  assertConverted,
   createFile,
   createFiles,
   dataRole,
@@ -54,6 +55,7 @@ export const openDirectory = (directory: string, roles: ReadonlyArray<FileRole>)
     makeDirectory(directory)
     for (const role of roles) locks.push(lockOf(directory, role))
     const { data, missing, raft } = checkUnchanged(directory, roles)
+    if (data !== undefined && roles.includes(dataRole)) assertConverted(directory, data)
     const memtables = data && roles.includes(dataRole) ? journalMemTables(filePath(directory, dataRole), data) : []
     const records = raft && roles.includes(raftRole) ? journalRecords(filePath(directory, raftRole), raft) : []
     createFiles(directory, missing, data?.pairId ?? raft?.pairId)

@@ -1,6 +1,6 @@
 /**
- * Runs SQLite's integrity check on a file. Unlike the row checksums, this check finds a row that its page no longer
- * lists.
+ * Runs SQLite's integrity check on a file. Unlike checksums, it also covers the free list and the pointer map, and in
+ * `raft.db` it finds a row that its page no longer lists.
  */
 import { connect } from "./connection.ts"
 import { wrongContent } from "./corruption.ts"

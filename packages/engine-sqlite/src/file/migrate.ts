@@ -8,6 +8,8 @@ import { fillFunctions } from "./fillFunctions.ts"
 
 /** The SQL for one kind of file: see `schema/migrations.ts`. */
 export interface Migrations {
+  /** The oldest version that the scripts can migrate. */
+  readonly oldest: number
   /** Creates the table in which drizzle's migrator records the migrations, if it is absent. */
   readonly createRecords: string
   /** Selects the record of the last applied migration. Its third column is the version. */
@@ -24,10 +26,11 @@ export interface FileSchema {
 }
 
 export const migrate = (db: Database, { migrations }: FileSchema, beforeCommit?: (db: Database) => void): void => {
-  const { create, createRecords, lastRecord, versions } = migrations
+  const { create, createRecords, lastRecord, oldest, versions } = migrations
   const found = Number(db.pragma("user_version", { simple: true }))
   if (found === versions.length) return
   if (found > 0) {
+    if (found < oldest) throw new Error(`${db.name} has version ${found}, which needs a conversion`)
     for (const [functionName, fill] of Object.entries(fillFunctions))
       db.function(functionName, { deterministic: true, directOnly: true }, fill as (...row: Array<unknown>) => number)
   }

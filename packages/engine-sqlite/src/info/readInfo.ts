@@ -7,7 +7,6 @@
  */
 import { damagedFile } from "@reefkv/engine"
 import type { Database } from "better-sqlite3"
-import { readDigestHeader } from "../digest/digestHeader.ts"
 import { prepareRows } from "../file/connection.ts"
 import { allInfo, hasLogDigests, logDigestHeader } from "../generated/statements.ts"
 import { neededRecord } from "./neededRecord.ts"
@@ -28,8 +27,7 @@ export const readInfo = (db: Database): { readonly pairId: string | undefined; r
   const info = new Map(prepareRows<readonly [string, string]>(db, allInfo()).all())
   const number = (name: string): number => Number(info.get(name) ?? 0)
   const progress = {
-    // The digests have a copy of this number, which is higher if the page of `store_info` is outdated.
-    lastBatch: Math.max(number("last_batch"), readDigestHeader(db)?.lastBatch ?? 0),
+    lastBatch: number("last_batch"),
     lastRecord: number("last_record"),
     lastMoved: number("last_record") - number("unmoved_records"),
     nextSeq: info.has("next_seq") ? number("next_seq") : undefined,

@@ -8,32 +8,36 @@ import { join } from "node:path"
 import { createEmptyFile, isPresent, renameFile, renameFiles, syncFile, syncFileLater } from "@reefkv/base"
 import { EngineError, rejoinAdvice } from "@reefkv/engine"
 import Database from "better-sqlite3"
+import { Roots } from "../blocks/Roots.ts"
 import { busyTimeoutMs, kind, pageBytes } from "../contract/options.ts"
-import { addDataDigests } from "../digest/digestHeader.ts"
 import { prepareLogFiles } from "../file/connection.ts"
 import { type FileSchema, migrate } from "../file/migrate.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { walMisfit } from "../file/walMisfit.ts"
 import { dataMigrations, raftMigrations } from "../generated/migrations.ts"
-import { anyGroup, anyRow, randomId, setInfo } from "../generated/statements.ts"
+import { anyBlock, anyGroup, anyRow, randomId, setInfo } from "../generated/statements.ts"
+import { TreeTable } from "../trees/TreeTable.ts"
 import { checkLogProgress, type Progress, readInfo } from "./readInfo.ts"
 
 /** The differences between the two files of a store. */
 export interface FileRole extends FileSchema {
   /** SQLite's application_id, to recognise each kind of file: "RKVd" and "RKVr". */
   readonly applicationId: number
-  /** A query that returns a row if the file has any data. */
-  readonly anyRow: () => string
-  /** Adds the table of digests, as the last step of creating a file. */
-  readonly addDigests?: (db: Database.Database) => void
+  /** A query that returns a row if a file of this version has any data. */
+  readonly anyRow: (version: number) => string
+  /** The last step of creating a file. */
+  readonly initialize?: (db: Database.Database) => void
 }
+
+/** The first version of `data.db` that has blocks. */
+export const blocksVersion = 5
 
 export const dataRole: FileRole = {
   name: "data.db",
   applicationId: 0x52_4b_56_64,
   migrations: dataMigrations,
-  anyRow,
-  addDigests: addDataDigests
+  anyRow: (version) => (version < blocksVersion ? anyRow() : anyBlock()),
+  initialize: (db) => new TreeTable(db).writeRoots(new Roots().toText())
 }
 export const raftRole: FileRole = {
   name: "raft.db",
@@ -56,6 +60,16 @@ const corrupt = (path: string, message: string): EngineError =>
     message: `${message}; ${rejoinAdvice}`,
     path
   })
+
+/** Throws EngineError "older-version" if the `data.db` of a store's directory has rows instead of blocks. */
+export const assertConverted = (directory: string, { version }: FileInfo): void => {
+  if (version >= blocksVersion) return
+  throw new EngineError({
+    reason: "older-version",
+    message: `data.db has format version ${version}, of release 0.14 or older; convert it with \`reefkv ctl upgrade DIRECTORY\`, or start a program or a server on it`,
+    path: directory
+  })
+}
 
 const misfitLog = (wal: string, { name }: FileRole, misfit: string): EngineError =>
   new EngineError({
@@ -90,7 +104,9 @@ export const inspectFile = (path: string, role: FileRole, holdsLock: boolean): F
     if (misfit !== undefined) throw misfitLog(wal, role, misfit)
     prepareLogFiles(path)
     db = new Database(path, { readonly: true, timeout: busyTimeoutMs })
-    return infoOf(db, path, role)
+    const info = infoOf(db, path, role)
+    if (holdsLock && role === dataRole && info.version >= blocksVersion) new TreeTable(db).checkRoots()
+    return info
   } catch (cause) {
     throw toEngineError(cause, `reading what ${role.name} is`, path)
   } finally {
@@ -133,13 +149,15 @@ const infoOf = (db: Database.Database, path: string, role: FileRole): FileInfo =
   const { pairId, progress } = readInfo(db)
   if (pairId === undefined) throw corrupt(path, "the file does not say to which store it belongs")
   if (role === raftRole) checkLogProgress(db, path, progress)
-  return { pairId, progress, version, empty: isEmpty(db, path, role) }
+  return { pairId, progress, version, empty: isEmpty(db, path, role, version) }
 }
 
-const isEmpty = (db: Database.Database, path: string, role: FileRole): boolean => {
-  const anyRow = db.prepare(role.anyRow())
+const isEmpty = (db: Database.Database, path: string, role: FileRole, version: number): boolean => {
+  const anyRow = db.prepare(role.anyRow(version))
   try {
-    return anyRow.get() === undefined
+    // A table of blocks that has lost all its rows still has roots.
+    const hasRoots = role === dataRole && version >= blocksVersion && new TreeTable(db).hasRoots()
+    return !hasRoots && anyRow.get() === undefined
   } catch (cause) {
     // Count the file as non-empty, because a table whose first page is corrupt may have had rows. The store still
     // opens; as with any corrupt page, only the reads that need the page fail.
@@ -199,7 +217,7 @@ const createDraft = (path: string, role: FileRole, pairId: string | undefined, s
       const id = pairId ?? String(db.prepare(randomId()).pluck().get())
       const set = db.prepare(setInfo())
       for (const row of Object.entries({ engine: kind, part: role.name, pair_id: id })) set.run(...row)
-      role.addDigests?.(db)
+      role.initialize?.(db)
       // The journal mode is stored in the file, for all later connections.
       db.pragma("journal_mode = WAL")
       db.close()

@@ -5,6 +5,11 @@ import { build, param, statement } from "../schema/text.ts"
 
 export const allInfo = statement(() => build.select().from(storeInfo))
 
+/** Parameter: name. */
+export const getInfo = statement(() =>
+  build.select({ value: storeInfo.value }).from(storeInfo).where(eq(storeInfo.name, param))
+)
+
 /** Parameters: name, value. */
 export const setInfo = statement(() => {
   const columns = [storeInfo.name, storeInfo.value].map(({ name }) => sql.identifier(name))

@@ -10,10 +10,12 @@ import type { TableState } from "@reefkv/engine"
 import { EngineError, LayeredView, type ReadView } from "@reefkv/engine"
 import type { Database, Statement } from "better-sqlite3"
 import { Effect, type Scope } from "effect"
+import type { BlockCache } from "../blocks/BlockCache.ts"
+import { TreeReader } from "../blocks/TreeReader.ts"
 import { connect } from "../file/connection.ts"
 import { toEngineError } from "../file/sqliteError.ts"
 import { allInfo } from "../generated/statements.ts"
-import { type OnBadPage, SqliteView } from "./SqliteView.ts"
+import { TreeTable } from "../trees/TreeTable.ts"
 
 export interface ReaderPoolOptions {
   readonly path: string
@@ -21,7 +23,7 @@ export interface ReaderPoolOptions {
   readonly max: number
   /** Returns the error with which new snapshots and reads must fail, or undefined if they are allowed. */
   readonly refusal: () => EngineError | undefined
-  readonly onBadPage?: OnBadPage | undefined
+  readonly blocks: BlockCache
   /** Takes a snapshot of the memtables. */
   readonly memtables: () => { readonly states: ReadonlyArray<TableState>; readonly release: () => void }
 }
@@ -29,7 +31,7 @@ export interface ReaderPoolOptions {
 /** A connection. While it has users, its transaction is open. Each user has its own state of the memtables. */
 interface Reader {
   readonly db: Database
-  readonly view: SqliteView
+  readonly view: TreeReader
   readonly begin: Statement<[]>
   /** Reads one row, because SQLite fixes the state of a transaction at its first read. */
   readonly touch: Statement<[]>
@@ -133,7 +135,7 @@ export class ReaderPool {
   }
 
   private open(): Reader {
-    const { cacheBytes, onBadPage, path } = this.options
+    const { blocks, cacheBytes, path } = this.options
     const db = connect(path, { cacheBytes, readonly: true })
     // SQLite ends the transaction after an I/O error. Further reads would see later writes.
     const check = (): void => {
@@ -142,7 +144,7 @@ export class ReaderPool {
     }
     const reader: Reader = {
       db,
-      view: new SqliteView(db, path, check, onBadPage),
+      view: new TreeReader(new TreeTable(db), blocks, path, check),
       begin: db.prepare("BEGIN"),
       touch: db.prepare(allInfo()),
       rollback: db.prepare("ROLLBACK"),

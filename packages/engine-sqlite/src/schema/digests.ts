@@ -1,16 +1,8 @@
 /**
- * The tables of the digests in `data.db` (digest/RangeDigest.ts) and `raft.db` (log/LogDigests.ts). They belong to no
- * version in `versions.ts`, because older releases must keep opening the files. They ignore the tables.
+ * The table of the digests in `raft.db` (log/LogDigests.ts). It belongs to no version in `versions.ts`, because older
+ * releases must keep opening the file. They ignore the table.
  */
-import { type SQL, type SQLWrapper, sql } from "drizzle-orm"
-import { blob, integer, sqliteTable } from "drizzle-orm/sqlite-core"
-
-export const rowDigest = sqliteTable("row_digest", {
-  position: blob("position", { mode: "buffer" }).primaryKey(),
-  rows: integer("rows").notNull(),
-  bytes: integer("bytes").notNull(),
-  sum: integer("sum").notNull()
-})
+import { integer, sqliteTable } from "drizzle-orm/sqlite-core"
 
 export const raftDigest = sqliteTable("raft_digest", {
   groupId: integer("group_id").primaryKey(),
@@ -21,9 +13,3 @@ export const raftDigest = sqliteTable("raft_digest", {
 
 /** The `groupId` of the header. */
 export const headerId = -1
-
-/** What a row adds to the size in a digest. SQLite knows the length of a blob without reading it. */
-export const bytesOf = (key: SQLWrapper, value: SQLWrapper): SQL => sql`length(${key}) + length(${value})`
-
-export const weightOf = (sum: SQLWrapper): SQL =>
-  sql`((${sum} & 0xffffffff) * (${sum} >> 32 & 0xffff | 1) & 0xffffffff)`

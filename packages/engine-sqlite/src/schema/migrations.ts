@@ -32,9 +32,14 @@ export const migrationsOf = (name: FileSchema["name"], versions: Versions): Migr
   if (createRecords === undefined || lastRecord === undefined || records.length !== all.length) {
     throw new Error("drizzle's migrator runs other statements than migrate.ts expects")
   }
-  // A file without a version is created in one step, so the first version needs no script.
-  const scriptOf = (i: number): string => (i === 0 ? "" : statementsBetween(all[i - 1]!, all[i]!).join(";"))
+  const first = Math.max(
+    0,
+    all.findLastIndex((version) => version.needsConversion)
+  )
+  // A file without a version is created in one step, so the oldest version that is opened needs no script.
+  const scriptOf = (i: number): string => (i <= first ? "" : statementsBetween(all[i - 1]!, all[i]!).join(";"))
   return {
+    oldest: first + 1,
     createRecords,
     lastRecord,
     create: statementsBetween(noTables, all.at(-1)!).join(";"),

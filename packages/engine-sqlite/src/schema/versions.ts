@@ -14,8 +14,9 @@ import { columnFamilies } from "@reefkv/engine"
 import { type SQL, sql } from "drizzle-orm"
 import { blob, integer, type SQLiteTable, sqliteTable } from "drizzle-orm/sqlite-core"
 import type { fillFunctions } from "../file/fillFunctions.ts"
-import { cfLock, cfRaft, cfWrite, familyTable, type KeyValueTable, readableKeys, tableOf } from "./data.ts"
+import { dataSchema } from "./data.ts"
 import { raftEntry, raftGroup, readableEntries } from "./raft.ts"
+import { cfLock, cfRaft, cfWrite, familyTable, type KeyValueTable, readableKeys, tableOf } from "./rowTables.ts"
 import { storeInfo } from "./storeInfo.ts"
 import type { View } from "./views.ts"
 
@@ -24,6 +25,8 @@ export interface Version {
   readonly views: ReadonlyArray<View>
   /** The SQL expressions that compute new columns from the previous version's columns, by table and column name. */
   readonly fills?: Readonly<Record<string, Readonly<Record<string, SQL>>>>
+  /** True if no SQL can migrate an earlier version to this one. Such a file must be converted before it is opened. */
+  readonly needsConversion?: boolean
 }
 
 export type Versions = ReadonlyArray<() => Version>
@@ -53,7 +56,9 @@ export const dataVersions: Versions = [
   // Version 3 stores the values of `cf_default` in write order.
   () => dataVersion(columnFamilies.map((cf) => tableOf[cf])),
   // Version 4 adds the raw families.
-  () => dataVersion(Object.values(tableOf))
+  () => dataVersion(Object.values(tableOf)),
+  // Version 5 stores each family as a tree of blocks.
+  () => ({ tables: Object.values(dataSchema), views: [], needsConversion: true })
 ]
 
 const raftVersion = (...[entry, group]: Parameters<typeof readableEntries>): Version => ({

@@ -12,7 +12,7 @@
 import { isPresent, isShortage } from "@reefkv/base"
 import type { EngineError } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { FamilyRange } from "../digest/RangeDigest.ts"
+import type { FamilyRange } from "../blocks/BlockTable.ts"
 import { sizeWithLog, spaceLimits } from "../file/fileSpace.ts"
 import { toEngineError, withFileErrors } from "../file/sqliteError.ts"
 import { createFile, createFileLater, dataRole } from "../info/storeFile.ts"

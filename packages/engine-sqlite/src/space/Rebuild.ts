@@ -1,15 +1,15 @@
 /**
- * Repairs the B-trees of `data.db` after the rows that mismatch their digests were deleted, for example when a corrupt
- * replica is replaced.
+ * Repairs SQLite's B-tree in `data.db` after the last damaged range was deleted, for example when a corrupt replica is
+ * replaced.
  *
- * An outdated page often breaks its B-tree too. Deleting a range from such a tree can fail or leave rows behind, which
- * would corrupt the new replica as well. The deletion is therefore held back in its memtable while SQLite's integrity
- * check runs. If the check fails, all other rows are verified and copied to a new file (DraftSteps.ts). No memtable is
- * flushed meanwhile, so writes wait once the active memtable is full.
+ * A page that has lost its block often breaks that B-tree too. Deleting blocks from such a tree can fail or lose other
+ * blocks, which would corrupt the new replica as well. The deletion is therefore held back in its memtable while
+ * SQLite's integrity check runs. If the check fails, all other rows are copied to a new file (DraftSteps.ts). No memtable
+ * is flushed meanwhile, so writes wait once the active memtable is full.
  */
 import { allFamilies, type EngineError, type Reclaim } from "@reefkv/engine"
 import { Effect } from "effect"
-import type { FamilyRange } from "../digest/RangeDigest.ts"
+import type { FamilyRange } from "../blocks/BlockTable.ts"
 import type { SqliteMemTables } from "../table/SqliteMemTables.ts"
 import { Backoff } from "./Backoff.ts"
 import type { DataReclaimer } from "./DataReclaimer.ts"
@@ -29,8 +29,6 @@ export interface RebuildParts {
   readonly reclaimer: Pick<DataReclaimer, "awaitsFlush" | "draft">
   readonly syncJournal: Effect.Effect<void, EngineError>
   readonly checkPages: Effect.Effect<void, EngineError>
-  /** Returns further deleted ranges that the copy must leave out, because their digests cannot be checked. */
-  readonly emptied: () => ReadonlyArray<FamilyRange>
   /** False if another attempt cannot succeed: rows of the file are damaged, or it cannot be written. */
   readonly mayRetry: () => boolean
   readonly onRebuilt: () => void
@@ -134,7 +132,7 @@ export class Rebuild {
             }))
           )
         )
-        const copy = { deleted: [...deleted, ...this.parts.emptied()], waitSteps: 0 }
+        const copy = { deleted, waitSteps: 0 }
         this.damage = checked.failure
         // The new file lacks the deleted rows, so their deletion must survive a crash.
         yield* syncJournal

@@ -9,7 +9,6 @@ import { canStartThread, startThread } from "@reefkv/base"
 import type { Database } from "better-sqlite3"
 import { defaults } from "../contract/options.ts"
 import { FileServant, type Work, type WorkerAnswer, type WorkerFile, type WorkerRequest } from "./workerProtocol.ts"
-import { writerStatements } from "./writerStatements.ts"
 
 /**
  * Possible paths of the worker's program, relative to this file: below the common folder of all entries in an
@@ -36,7 +35,7 @@ const resourceLimitsOf = ({ cacheBytes }: Pick<WorkerFile, "cacheBytes">) => ({
 type Done = (answer: WorkerAnswer) => void
 
 export class FileWorker {
-  private readonly file: Omit<WorkerFile, "statements">
+  private readonly file: WorkerFile
   private readonly here: FileServant
   private readonly beforeHere: () => void
   private readonly warn: ((message: string) => void) | undefined
@@ -72,7 +71,7 @@ export class FileWorker {
     this.warn = warn
     this.file = { path, cacheBytes }
     this.beforeHere = beforeHere
-    this.here = new FileServant(db, path, writerStatements)
+    this.here = new FileServant(db, path)
     this.enabled = enabled
   }
 
@@ -88,7 +87,7 @@ export class FileWorker {
   }
 
   /** Calls `done` once: later, or before `request` returns if there is no thread. */
-  request(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
+  request(work: Work, done: Done): void {
     const request = { ...work, id: this.nextId++ }
     const worker = this.start()
     if (worker === undefined) {
@@ -102,7 +101,7 @@ export class FileWorker {
   }
 
   /** Like `request`, but runs the work on the calling thread if no worker thread exists yet. Use it for short work. */
-  requestWithoutStart(work: Work & Pick<WorkerRequest, "digests">, done: Done): void {
+  requestWithoutStart(work: Work, done: Done): void {
     if (this.hasThread) this.request(work, done)
     else done(this.answerHere({ ...work, id: this.nextId++ }))
   }
@@ -151,8 +150,7 @@ export class FileWorker {
       // it.
       if (this.triedAt > 0) this.here.close()
       this.triedAt = 0
-      const workerData: WorkerFile = { ...this.file, statements: writerStatements() }
-      const worker = startThread(program, { workerData, resourceLimits: resourceLimitsOf(this.file) })
+      const worker = startThread(program, { workerData: this.file, resourceLimits: resourceLimitsOf(this.file) })
       worker.on("message", (answer: WorkerAnswer) => this.onAnswer(answer))
       worker.on("error", (error) => this.onLost(worker, error))
       worker.on("exit", (code) => this.onLost(worker, `exit code ${code}`))

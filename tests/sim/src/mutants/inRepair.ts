@@ -66,7 +66,7 @@ export const inRepair: MutantsByName = {
     what: "the engine does not get the boundaries of regions, so one lost write halts all replicas of a store",
     workload: "scenario/lost-write/two-stores",
     in: "load",
-    from: "engine.digests?.setBoundaries(() => store.boundaries())"
+    from: "engine.digests?.setBoundaries?.(() => store.boundaries())"
   },
   "needed-voter-halts": {
     what: "one of two voters halts for a lost write, and its region has no quorum until that voter votes again",
