@@ -21,11 +21,6 @@ export class RowCursor {
   valueStart = 0
   valueEnd = 0
   /**
-   * True if the `FileView` has already read the next row. `LayeredView` then steps to that row, because a seek would
-   * gain nothing.
-   */
-  hasReadAhead = false
-  /**
    * Reads the value on demand. A `FileView` sets this instead of the value if the value is expensive to read or
    * corrupt. `LayeredView` calls it only if no memtable hides the row.
    */

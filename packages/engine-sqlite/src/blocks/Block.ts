@@ -25,7 +25,7 @@
  * Live keys and timestamps exist in the family `write`. A key is live if its newest put or delete is a put. A subtree
  * whose number of live keys cannot be relied on has an infinite timestamp.
  *
- * Everything in this folder but TreeReader.ts runs on the worker thread too, so it must not import Effect.
+ * Everything in this folder but the reads runs on the worker thread too, so it must not import Effect.
  */
 import type { ColumnFamily } from "@reefkv/engine"
 
@@ -66,6 +66,10 @@ export const formBits = 3
 export const putBit = 4
 export const deleteBit = 8
 export const changeBits = 12
+
+/** The upper bits of the tag for a write record that begins with this byte, which is "P" or "D" for a change. */
+export const changeOf = (letter: number | undefined): number =>
+  letter === 0x50 ? putBit : letter === 0x44 ? deleteBit : 0
 
 /**
  * The flags of a reference. At level 1, `damagedBit` makes the child's range a *damaged range*: rows of it may be

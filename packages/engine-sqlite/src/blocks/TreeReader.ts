@@ -7,17 +7,21 @@
 import {
   afterVersions,
   type ColumnFamily,
+  type CountOptions,
   damagedRange,
   damagedRow,
   type EngineError,
   type FileRow,
   type FileView,
   type KeyRange,
+  type LiveCount,
+  type Overlay,
   RowCursor,
   type ScanOptions,
   type Skipped,
   unreadableRange,
-  type VisitCursor
+  type VisitCursor,
+  versionBytes
 } from "@reefkv/engine"
 import { isCorruptPage, wrongContent } from "../file/corruption.ts"
 import { toEngineError } from "../file/sqliteError.ts"
@@ -53,6 +57,7 @@ import {
   valueBatch,
   valueRefAt
 } from "./BlockTable.ts"
+import { LiveCounter } from "./countLive.ts"
 import { setKey, setValue } from "./leafRows.ts"
 import { Roots, rootAt } from "./Roots.ts"
 
@@ -118,7 +123,7 @@ export class TreeReader implements FileView {
   firstRows(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
     const { found } = this
     const rows = new Array<FileRow | undefined>(starts.length).fill(undefined)
-    let externals: Array<readonly [index: number, key: Uint8Array, ref: ValueRef]> | undefined
+    const externals: Array<readonly [index: number, key: Uint8Array, ref: ValueRef]> = []
     for (let i = 0; i < starts.length; i++) {
       const leaf = this.leafOf(cf, starts[i]!)
       const at = leaf?.from(starts[i]) ?? 0
@@ -126,11 +131,11 @@ export class TreeReader implements FileView {
       else {
         setKey(leaf, at, found)
         if (setValue(leaf, at, found)) rows[i] = { key: found.key(), value: found.value() }
-        else if (found.keyEnd - found.keyStart > starts[i]!.length)
-          (externals ??= []).push([i, found.key(), valueRefAt(leaf, leaf.tagAt(at))])
+        else if (found.compareKey(starts[i]!, versionBytes) === 0)
+          externals.push([i, found.key(), valueRefAt(leaf, leaf.tagAt(at))])
       }
     }
-    if (externals === undefined) return rows
+    if (externals.length === 0) return rows
     const values = this.values(externals.map(([, , ref]) => ref))
     for (const [n, [i, key, ref]] of externals.entries())
       rows[i] = { key, value: values[n] ?? (() => this.value(cf, key, ref)) }
@@ -145,6 +150,10 @@ export class TreeReader implements FileView {
     const step = reverse === true ? -1 : 1
     const scan: Scan = { cf, step, keyOnly, row: new RowCursor(), visit, left: limit, leaves: 0, values: 2 }
     this.scanChildren(root, start, end, scan)
+  }
+
+  countLive(options: CountOptions, overlay: Overlay): LiveCount | undefined {
+    return new LiveCounter((parent, row) => this.child("write", parent, row), options, overlay).run(this.root("write"))
   }
 
   /** The last key of a family, also if it is in a damaged range. */
@@ -176,7 +185,7 @@ export class TreeReader implements FileView {
   }
 
   /** Returns undefined for an empty family. */
-  root(cf: ColumnFamily): Block | undefined {
+  private root(cf: ColumnFamily): Block | undefined {
     const { view } = this.currentRoots()
     const at = rootAt(cf)
     const id = get48(view, at + idAt)
@@ -189,7 +198,7 @@ export class TreeReader implements FileView {
   }
 
   /** Returns undefined for a range without rows. A leaf is valid until the next one is read (BlockCache.ts). */
-  child(cf: ColumnFamily, parent: Block, row: number): Block | undefined {
+  private child(cf: ColumnFamily, parent: Block, row: number): Block | undefined {
     try {
       if (parent.level === 1 && (parent.tag(row) & damagedBit) !== 0) throw wrongContent(markedCause)
       return this.storedChild(parent, row)
@@ -201,7 +210,8 @@ export class TreeReader implements FileView {
   private currentRoots(): Roots {
     this.check()
     try {
-      return (this.roots ??= Roots.parse(this.source.readRoots()))
+      this.roots ??= Roots.parse(this.source.readRoots())
+      return this.roots
     } catch (cause) {
       throw toEngineError(cause, "reading data.db", this.path)
     }

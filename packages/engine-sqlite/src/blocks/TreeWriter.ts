@@ -22,8 +22,8 @@ import {
   type Bound,
   blockLimits,
   changeBits,
+  changeOf,
   damagedBit,
-  deleteBit,
   external,
   externalBytes,
   familyAt,
@@ -40,7 +40,6 @@ import {
   ownIdAt,
   packed,
   plain,
-  putBit,
   refBytes,
   set48,
   sumAt,
@@ -80,9 +79,6 @@ interface RangeChange {
 const packedBytesMin = 96
 /** A packed value may have at most this share of its length. */
 const packedShare = 0.75
-/** The first byte of a write record that puts or deletes its key. */
-const putLetter = 0x50
-const deleteLetter = 0x44
 /** One less than `readAttemptsMax`, so that the last attempt of a flush avoids the unreadable pages. */
 const failuresMax = 2
 /** In the budget of `clear`, a value counts as one more row for each this many bytes. */
@@ -400,7 +396,8 @@ export class TreeWriter {
         view.setUint32(tagAt + lengthAt, value.length, true)
       }
     }
-    bytes[tagAt] = form | (this.cf === "write" && key.length >= versionBytes ? changeOf(value) : 0)
+    const isVersion = this.cf === "write" && key.length >= versionBytes
+    bytes[tagAt] = form | (!isVersion ? 0 : value === undefined ? changeBits : changeOf(value[0]))
     builder.added(tagAt, end)
   }
 
@@ -429,11 +426,6 @@ export class TreeWriter {
     this.unpackedCount = 0
     return packWith(sample)
   }
-}
-
-const changeOf = (value: Uint8Array | undefined): number => {
-  if (value === undefined) return changeBits
-  return value[0] === putLetter ? putBit : value[0] === deleteLetter ? deleteBit : 0
 }
 
 /** Makes the sample of a leaf that begins at `low` the builder's sample. */

@@ -7,8 +7,10 @@
  */
 import type { ColumnFamily } from "../ColumnFamily.ts"
 import {
+  type CountOptions,
   type Derive,
   type Derived,
+  type LiveCount,
   type ReadView,
   type ScanOptions,
   type VersionRow,
@@ -203,6 +205,10 @@ export class CachedReads implements ReadView {
     }
     for (let i = 0; i < read.length; i++) if (read[i] === undefined) this.onMiss()
     return rows
+  }
+
+  countLive(options: CountOptions): LiveCount | undefined {
+    return this.view.countLive?.(options)
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {

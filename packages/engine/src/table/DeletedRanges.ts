@@ -60,6 +60,19 @@ export class DeletedRanges {
     return range !== undefined && (end === undefined || compareBytes(range.start, end) < 0)
   }
 
+  /** The first range that ends after `key`. */
+  firstAfter(key: Uint8Array): DeletedRange | undefined {
+    return this.ranges[this.firstFrom(key)]
+  }
+
+  /** The last range that starts before `key`. An undefined `key` is +∞. */
+  lastBefore(key: Uint8Array | undefined): DeletedRange | undefined {
+    if (key === undefined) return this.ranges.at(-1)
+    const at = this.firstFrom(key)
+    const range = this.ranges[at]
+    return range !== undefined && compareBytes(range.start, key) < 0 ? range : this.ranges[at - 1]
+  }
+
   /** Index of the first range that ends after `key`. */
   private firstFrom(key: Uint8Array): number {
     let low = 0

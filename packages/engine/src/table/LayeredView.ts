@@ -1,6 +1,14 @@
 /** Reads of an engine's whole state: the memtables from the newest to the oldest, and then the files. */
 import type { ColumnFamily } from "../ColumnFamily.ts"
-import { type ReadView, type ScanOptions, type VersionRow, type Visit, versionBytes } from "../Engine.ts"
+import {
+  type CountOptions,
+  type LiveCount,
+  type ReadView,
+  type ScanOptions,
+  type VersionRow,
+  type Visit,
+  versionBytes
+} from "../Engine.ts"
 import { RowCursor, type VisitCursor } from "../RowCursor.ts"
 import { visitAsCursor } from "../scanWithCursor.ts"
 import { newBytes } from "../slab.ts"
@@ -29,6 +37,8 @@ export interface FileView {
    * version of the key.
    */
   firstRows?(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined>
+  /** `ReadView.countLive` for the files together with `overlay`, which has no deleted range. */
+  countLive?(options: CountOptions, overlay: Overlay): LiveCount | undefined
   /**
    * Visits rows until `visit` returns false. `limit` is only the expected number of rows, because a memtable may hide some. The bytes
    * of keys and values must never be overwritten, because `scan` hands out views of them. With `keyOnly` the value is ignored.
@@ -67,6 +77,13 @@ export const restOfScan = (options: ScanOptions, bound: Uint8Array): ScanOptions
   return rest.end.length > 0 && compareBytes(rest.start, rest.end) >= 0 ? undefined : rest
 }
 
+/** The opposite of `restOfScan`: the part of a scan before `bound`. */
+const partOfScan = (options: ScanOptions, bound: Uint8Array): ScanOptions | undefined => {
+  const reverse = options.reverse === true
+  const part = restOfScan({ ...options, reverse: !reverse }, bound)
+  return part && { ...part, reverse }
+}
+
 /**
  * Merges the rows that `scanFile` visits with the memtables' entries in `overlay`. Calls `onRow` for each visible row
  * of the files, and `onEntry` for each memtable entry that is not a deletion, while `overlay` is positioned at that
@@ -81,7 +98,6 @@ export const mergeScan = (
 ): void => {
   const direction = options.reverse === true ? -1 : 1
   let goesOn = true
-  let rest: ScanOptions | undefined = options
   const visitEntry = (): void => {
     goesOn = overlay.isDeleted || onEntry(overlay.key!)
     overlay.next()
@@ -92,20 +108,18 @@ export const mergeScan = (
     let order = orderOf(row)
     for (; goesOn && order > 0; order = orderOf(row)) visitEntry()
     if (!goesOn) return false
-    const hidden = overlay.hasDeletedRanges ? overlay.rangeAt(row.key()) : undefined
-    if (hidden !== undefined) {
-      // The files keep the rows of a deleted range until its memtable is flushed. The scan seeks past them.
-      if (!row.hasReadAhead) rest = restOfScan(options, direction < 0 ? hidden.start : (hidden.end ?? noBytes))
-      return row.hasReadAhead
-    }
     if (order === 0) visitEntry()
     else goesOn = onRow(row)
     return goesOn
   }
-  while (rest !== undefined) {
-    const part = rest
-    rest = undefined
-    scanFile(part, visitRow)
+  // The files keep the rows of a deleted range until its memtable is flushed. They may be damaged, so the scan must not
+  // even reach them.
+  for (let rest: ScanOptions | undefined = options; goesOn && rest !== undefined;) {
+    const hidden = overlay.firstRange(rest.start, rest.end.length === 0 ? undefined : rest.end)
+    const [near, far] = direction < 0 ? [hidden?.end, hidden?.start] : [hidden?.start, hidden?.end]
+    const part = hidden === undefined ? rest : partOfScan(rest, near ?? noBytes)
+    if (part !== undefined) scanFile(part, visitRow)
+    rest = restOfScan(rest, far ?? noBytes)
   }
   while (goesOn && overlay.key !== undefined) visitEntry()
 }
@@ -158,6 +172,14 @@ export class LayeredView implements ReadView {
       rows.push(isOnlyInFile ? versionIn(inFile[next++], key) : this.scanFirstVersion(key))
     }
     return rows
+  }
+
+  countLive(options: CountOptions): LiveCount | undefined {
+    const { start } = options
+    const end = options.end.length === 0 ? undefined : options.end
+    const families = familiesIn(this.memtables(), "write")
+    if (families.some(({ ranges }) => ranges.meets(start, end))) return undefined
+    return this.file.countLive?.(options, new Overlay(families, start, end, false))
   }
 
   scan(cf: ColumnFamily, options: ScanOptions, visit: Visit): void {

@@ -12,8 +12,6 @@ import type { WriteCursor } from "./SortedWrites.ts"
 export class Overlay {
   /** The key of the current entry; undefined after the last one. */
   key: Uint8Array | undefined
-  /** False if no memtable has a deleted range, so that `rangeAt` need not be called. */
-  readonly hasDeletedRanges: boolean
   private current: WriteCursor | undefined
   private readonly memtables: ReadonlyArray<FamilyTable>
   private readonly cursors: ReadonlyArray<WriteCursor>
@@ -38,7 +36,6 @@ export class Overlay {
   constructor(memtables: ReadonlyArray<FamilyTable>, start: Uint8Array, end: Uint8Array | undefined, reverse: boolean) {
     this.memtables = memtables
     this.reverse = reverse
-    this.hasDeletedRanges = memtables.some(({ ranges }) => ranges.count > 0)
     this.cursors = memtables.map((memtable) => memtable.cursor({ start, end, reverse }))
     this.settle()
   }
@@ -67,13 +64,16 @@ export class Overlay {
     this.settle()
   }
 
-  /** Returns a deleted range of any memtable that includes `key`, if there is one. */
-  rangeAt(key: Uint8Array): DeletedRange | undefined {
+  /** Returns the deleted range of any memtable that a scan of `[start, end)` meets first. */
+  firstRange(start: Uint8Array, end: Uint8Array | undefined): DeletedRange | undefined {
+    let first: DeletedRange | undefined
     for (const { ranges } of this.memtables) {
-      const range = ranges.count > 0 ? ranges.at(key) : undefined
-      if (range !== undefined) return range
+      if (!ranges.meets(start, end)) continue
+      const range = this.reverse ? ranges.lastBefore(end)! : ranges.firstAfter(start)!
+      if (first === undefined || (this.reverse ? endsLater(range, first) : compareBytes(range.start, first.start) < 0))
+        first = range
     }
-    return undefined
+    return first
   }
 
   /** True if one of the `count` newest memtables has deleted a range that includes `key`. */
@@ -105,3 +105,6 @@ export class Overlay {
     }
   }
 }
+
+const endsLater = (a: DeletedRange, b: DeletedRange): boolean =>
+  b.end !== undefined && (a.end === undefined || compareBytes(a.end, b.end) > 0)

@@ -14,7 +14,8 @@
  * Engines read many rows with one call, which is wasted on a key with many versions. The walk seeks past such a key.
  * While it keeps meeting such keys, it reads only two rows of each, and probes at growing intervals whether keys still
  * have many versions. Where earlier scans have left summary blocks (summary/BlockSummary.ts), the walk scans no rows.
- * It looks up the keys that a block lists, or adds the block's count.
+ * It looks up the keys that a block lists, or adds the block's count. Between the blocks, a count asks the engine if
+ * that can count (`ReadView.countLive`), and leaves blocks for the next count, which then only corrects them.
  */
 import { type ReadView, RowCursor, scanWithCursor, versionBytes } from "@reefkv/engine"
 import { appendTimestamp, compareBytes, EMPTY, type KeyRange, kvrpcpb, nextKey, timestampOf } from "@reefkv/wire"
@@ -26,7 +27,7 @@ import type { MvccKey } from "./MvccKey.ts"
 import { MvccReader } from "./MvccReader.ts"
 import type { ReplyPairs } from "./ReplyPairs.ts"
 import { checkCommitted, checkNotNewer, latestTs, type MvccRead } from "./read.ts"
-import { type Block, bytesOfName, rowsPerLookup } from "./summary/Block.ts"
+import { type Block, bytesOfName, countedBlock, rowsPerLookup } from "./summary/Block.ts"
 import { BlockCursor } from "./summary/BlockCursor.ts"
 import type { ScanBlocks } from "./summary/BlockSummary.ts"
 import {
@@ -53,6 +54,8 @@ const seekRows = 2
 const seeksMax = 32
 /** The maximum number of keys from summary blocks that are looked up in one batch. */
 const lookupsMax = 128
+/** A count with a lower limit scans, because that reads fewer rows than the edges of its range have. */
+const engineCountMin = 8
 
 export interface ScanOptions {
   readonly reverse: boolean
@@ -126,6 +129,8 @@ export class ScanWalk implements Walk {
    */
   private seeks = 0
   private countAt = 0
+  /** False once the engine has declined to count, or has counted more than a reverse count can use. */
+  private asksEngine = true
   private readonly blocks: BlockCursor
   private readonly locks: LockCursor
 
@@ -184,7 +189,8 @@ export class ScanWalk implements Walk {
     // lookup.
     let seen = blocks.advance(view, this.plainCount === undefined ? wanted : 1, entries)
     if (blocks.keys.length > 0) seen += this.lookUp(reader, blocks.keys.splice(0, wanted).map(bytesOfName))
-    else if (blocks.stretch !== undefined) seen += this.readStretch(reader, blocks.stretch, entries)
+    else if (blocks.stretch !== undefined)
+      seen += this.countStretch(view, blocks.stretch, entries) ?? this.readStretch(reader, blocks.stretch, entries)
     if (!this.over && blocks.isOver && this.addLocked(reader, undefined)) this.over = true
     return Math.min(seen, entries)
   }
@@ -200,6 +206,35 @@ export class ScanWalk implements Walk {
     }
     count.addMany(block.count, last)
     return true
+  }
+
+  /**
+   * Lets the engine count the first part of a stretch, up to the next lock. Returns its work in rows, or undefined if
+   * the next rows must be scanned.
+   */
+  private countStretch(view: ReadView, stretch: KeyRange, entries: number): number | undefined {
+    const { blocks, plainCount: count } = this
+    if (count === undefined || count.left < engineCountMin || view.countLive === undefined) return undefined
+    if (!this.asksEngine || this.hasCurrent || this.rowsRead >= countRowsMax) return undefined
+    const { reverse } = this.options
+    const locked = this.locks.ahead[0]?.key.stored
+    let { end, start } = stretch
+    if (locked !== undefined && !reverse && (end.length === 0 || compareBytes(locked, end) < 0)) end = locked
+    if (locked !== undefined && reverse && compareBytes(locked, start) >= 0) start = afterVersions(locked)
+    if (end.length > 0 && compareBytes(start, end) >= 0) return undefined
+    const rowsMax = Math.max(blocks.limits.rowsMax, reverse ? entries : 0)
+    const counted = view.countLive({ start, end, ts: this.latest.key(), countMax: count.left - 1, rowsMax })
+    // The engine counts forwards, so a reverse count can use only a complete result.
+    if (counted === undefined || (reverse && counted.rest !== undefined)) {
+      this.asksEngine = false
+      return undefined
+    }
+    const part = { start, end: counted.rest ?? end }
+    const block = countedBlock(view, part, counted, this.read.ts)
+    if (block.count > 0 && !this.countBlock(count, block, view)) return undefined
+    this.rowsRead += counted.rows
+    blocks.onCounted(part, counted.hasNewer ? undefined : block)
+    return counted.rows
   }
 
   private lookUp(reader: MvccReader, keys: ReadonlyArray<Uint8Array>): number {

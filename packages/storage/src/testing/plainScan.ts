@@ -1,4 +1,5 @@
-/** Verifies a scan that used summary blocks, by repeating it on the same view without blocks. */
+/** Verifies a scan that used summary blocks, by repeating it on the rows of the same view alone. */
+import type { ReadView } from "@reefkv/engine"
 import { type kvrpcpb, mapKey, printable } from "@reefkv/wire"
 import { KeyCount } from "../mvcc/KeyCount.ts"
 import { ReplyPairs } from "../mvcc/ReplyPairs.ts"
@@ -27,7 +28,8 @@ export const differenceFromPlainScan = ({ options, pairs, range, read, view }: S
   const count = options.count && new KeyCount(options.count.limit)
   const reply = new ReplyPairs(new ReplyBudget(Number.MAX_SAFE_INTEGER))
   const walk = new ScanWalk(read, range, { ...options, count }, reply, new BlockSummary().forScan(0))
-  while (!walk.over) walk.step(view, sliceEntries)
+  const rowsOnly: ReadView = { get: view.get.bind(view), getMany: view.getMany.bind(view), scan: view.scan.bind(view) }
+  while (!walk.over) walk.step(rowsOnly, sliceEntries)
   const [summarized, plain] = [textOf(pairs, options.count), textOf(reply.pairs, count)]
   if (summarized === plain) return undefined
   return `a scan from ${printable(range.start)} at ${read.ts} finds ${summarized} with blocks, and ${plain} without`

@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test"
 import type { WriteCommand } from "@reefkv/core"
-import type { ReadView } from "@reefkv/engine"
+import type { CountOptions, LiveCount, ReadView } from "@reefkv/engine"
 import {
   appendTimestamp,
   compareBytes,
@@ -41,11 +41,30 @@ const position = (rows: Rows, key: Uint8Array) =>
 const between = (rows: Rows, start: Uint8Array, end: Uint8Array) =>
   rows.slice(position(rows, start), end.length === 0 ? rows.length : position(rows, end))
 
+/** `ReadView.countLive`, for an engine that does the work of one row for every four keys. */
+const countLive = (rows: Rows, { countMax, end, rowsMax, start, ts }: CountOptions): LiveCount | undefined => {
+  const versions = Map.groupBy(between(rows, start, end), ({ key }) => mapKey(key.subarray(0, -8)))
+  const counted = { count: 0, rows: 0, hasNewer: false, rest: undefined }
+  for (const [at, all] of [...versions.values()].entries()) {
+    const changes = all.filter(({ value }) => isChange(decodeWrite(value)))
+    const visible = changes.find(({ key }) => compareBytes(key.subarray(-8), ts) >= 0)
+    const live = Number(visible !== undefined && decodeWrite(visible.value).type === "put")
+    if (counted.count + live > countMax || counted.rows >= rowsMax)
+      return { ...counted, rest: all[0]!.key.subarray(0, -8) }
+    if (all.length > 20) return undefined
+    counted.count += live
+    counted.rows += Number(at % 4 === 3)
+    counted.hasNewer ||= changes[0] !== visible
+  }
+  return counted
+}
+
 /** A region whose batches stay open as long as a test likes, and which counts the rows that an engine would fetch. */
 class Region {
   readonly summary: BlockSummary
   rows: { write: Rows; lock: Rows } = { write: [], lock: [] }
   fetched = 0
+  hasCountingEngine = false
   private open: Array<WriteCommand> = []
 
   constructor(limits?: BlockLimits) {
@@ -82,7 +101,14 @@ class Region {
         const rows = (reverse ? all.reverse() : all).slice(0, limit)
         this.fetched += rows.length
         for (const { key, value } of rows) if (visit(key, value) === false) return
-      }
+      },
+      ...(this.hasCountingEngine && {
+        countLive: (options) => {
+          const counted = countLive(write, options)
+          this.fetched += counted?.rows ?? 0
+          return counted
+        }
+      })
     }
     const reply = new ReplyPairs(new ReplyBudget(1e9))
     const all = { reverse: false, keyOnly: false, limit: 1e6, ...options }
@@ -152,6 +178,16 @@ for (const reverse of [false, true]) {
   })
 }
 
+test("a count lets the engine count, and the next count only corrects the result", () => {
+  const region = filled(5_000)
+  region.hasCountingEngine = true
+  const count = (limit: number) => region.cost({ count: new KeyCount(limit) })
+  expect(count(1e6)).toEqual({ found: 5_000, fetched: 5_000 / 4 + 6 })
+  region.apply([version(700, 1_001, "delete")]).write()
+  expect(count(1e6).fetched).toBeLessThan(8)
+  expect(count(4_000).found).toBe(4_000)
+})
+
 test("a raw key without a timestamp in the write family leaves the blocks alone", () => {
   const region = filled(100)
   region.cost({ count: new KeyCount(1_000) })
@@ -160,7 +196,8 @@ test("a raw key without a timestamp in the write family leaves the blocks alone"
   expect(region.summary.bytes).toBe(before)
 })
 
-test.each(seedRange(12, { fixed: 2 }))("each answer from blocks is that of a plain scan (seed %d)", (seed) => {
+const runs = seedRange(12, { fixed: 2 }).flatMap((seed) => [[seed, false] as const, [seed, true] as const])
+test.each(runs)("each answer from blocks is that of a plain scan (seed %d, counting engine: %p)", (seed, counts) => {
   let state = seed * 7919
   const below = (n: number) => {
     state = (state * 48271) % 2147483647
@@ -173,6 +210,7 @@ test.each(seedRange(12, { fixed: 2 }))("each answer from blocks is that of a pla
     changedMax: 5,
     bytesMax: seed % 4 === 0 ? 3_000 : 1e6
   })
+  region.hasCountingEngine = counts
   let compared = 0
   const onSummarized = (scan: SummarizedScan) => {
     compared++

@@ -3,8 +3,8 @@
  * and, if they are few, which keys. It does not cover locks. Keys and bounds are held as names, which are stored keys
  * converted by `mapKey`, because strings are small and compare fast.
  */
-import { type ReadView, versionBytes } from "@reefkv/engine"
-import { EMPTY, mapKeyOfPrefix, newBytes } from "@reefkv/wire"
+import { type LiveCount, type ReadView, versionBytes } from "@reefkv/engine"
+import { EMPTY, type KeyRange, mapKey, mapKeyOfPrefix, newBytes } from "@reefkv/wire"
 import { visibleAt } from "../versionRows.ts"
 
 export interface Block {
@@ -107,6 +107,15 @@ export const caughtUp = (block: Block, view: ReadView, readTs: bigint, limits: B
   const isListed = block.isListed && isWorthListing(count, rows, limits)
   const keys = [...live].sort()
   return { ...block, ts, deletedTs, count, keys: isListed ? keys : outermost(keys), isListed, changed, rows }
+}
+
+/** Returns the block for a range that the engine has counted at `ts`. */
+export const countedBlock = (view: ReadView, range: KeyRange, { count, rows }: LiveCount, ts: bigint): Block => {
+  const keys: Array<string> = []
+  for (const reverse of count === 0 ? [] : [false, true])
+    view.scan("write", { ...range, limit: 1, reverse, keyOnly: true }, (key) => void keys.push(nameIn(key)))
+  const [start, end] = [mapKey(range.start), mapKey(range.end) || openEnd]
+  return { start, end, ts, deletedTs: ts, count, keys, isListed: false, changed: undefined, rows, usedAt: 0 }
 }
 
 /** Merges two small adjacent blocks. Returns undefined if they cannot be merged. */

@@ -3,9 +3,9 @@
  * reads between them.
  */
 import type { ReadView, RowCursor } from "@reefkv/engine"
-import { firstNotBelow, type KeyRange, mapKey } from "@reefkv/wire"
+import { equalBytes, firstNotBelow, type KeyRange, mapKey } from "@reefkv/wire"
 import type { MvccRead } from "../read.ts"
-import { type Block, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Block.ts"
+import { type Block, type BlockLimits, bytesOfName, caughtUp, openEnd, rowsPerLookup } from "./Block.ts"
 import { BlockBuilder } from "./BlockBuilder.ts"
 import { firstAfter, type ScanBlocks } from "./BlockSummary.ts"
 
@@ -31,6 +31,8 @@ export class BlockCursor {
   private reached: string
   private at: number
   private builder: BlockBuilder | undefined
+  /** True if no block that this scan can use overlaps `stretch`. */
+  private isGap = false
   private found: Array<Block> = []
 
   constructor(
@@ -54,6 +56,10 @@ export class BlockCursor {
       : firstAfter(known, this.start)
   }
 
+  get limits(): BlockLimits {
+    return this.blocks.limits
+  }
+
   get isOver(): boolean {
     return this.keys.length === 0 && this.stretch === undefined && this.isAtEnd
   }
@@ -68,6 +74,7 @@ export class BlockCursor {
     while (this.stretch === undefined && keys.length < keysWanted && rows < rowsMax && !this.isAtEnd) {
       let block = this.nextBlock()
       if (block === undefined || (reverse ? block.end < this.reached : block.start > this.reached)) {
+        this.isGap = true
         if (!read.onlyNewest) this.builder = new BlockBuilder(this.reached, reverse, this.blocks.limits)
         this.readUpTo(reverse ? (block?.end ?? this.start) : (block?.start ?? this.end))
         break
@@ -102,8 +109,19 @@ export class BlockCursor {
     this.builder = new BlockBuilder(reached, this.reverse, limits)
   }
 
+  /** Passes the first `part` of `stretch`, which the engine has counted. `block` describes it, if it can be kept. */
+  onCounted(part: KeyRange, block: Block | undefined): void {
+    const { end, start } = this.stretch!
+    this.builder = undefined
+    this.hasUsedBlocks = true
+    if (block !== undefined && this.isGap && block.rows >= this.limits.rowsMin) this.found.push(block)
+    if (this.reverse ? equalBytes(part.start, start) : equalBytes(part.end, end)) this.endStretch()
+    else this.stretch = this.reverse ? { start, end: part.start } : { start: part.end, end }
+  }
+
   endStretch(): void {
     this.stretch = undefined
+    this.isGap = false
     if (this.builder === undefined || this.isAtEnd) return
     // Keep a block even for a small gap before the next block, because otherwise the gap would cost each scan an engine
     // call.
