@@ -91,7 +91,8 @@ export class Sizes {
     const passed = { start, end: successor(last) }
     for (const { [cf]: table } of this.memtables())
       if (table.ranges.count > 0 || table.sorted.countOf(start, passed.end) > writtenPerRowMax * count) return undefined
-    return { last, keys: Math.round(this.familySize(cf, passed).keys) }
+    const { bytes, keys } = this.familySize(cf, passed)
+    return { last, keys: Math.round(keys), bytes: Math.round(bytes) }
   }
 
   private familySize(cf: ColumnFamily, range: Bounds): RangeEstimate {

@@ -3,7 +3,7 @@
  * Holds at most one slice of keys per family in memory.
  *
  * With `skip`, a large family is only sampled. The entries between two samples are reported as one item under the last
- * of their keys. Each skipped entry is assumed to have the mean size of the previous sample.
+ * of their keys. Unless the engine knows their size, each is assumed to have the mean size of the previous sample.
  */
 
 import type { ColumnFamily, KeyRange, ReadView, Skip } from "@reefkv/engine"
@@ -41,8 +41,8 @@ export class MergedScan {
   private readonly sliceEntries: number
   private readonly skip: Skip | undefined
   private readonly cursors: ReadonlyArray<FamilyCursor>
-  /** True if any entries were skipped, so that the sizes are estimates. */
-  hasSkipped = false
+  /** True if entries of unknown size were skipped, so that the sizes are estimates. */
+  hasGuessed = false
 
   constructor(view: ReadView, range: KeyRange, sliceEntries: number, skip?: Skip, dataFamilies = commonFamilies) {
     this.view = view
@@ -84,10 +84,12 @@ export class MergedScan {
       if (cursor.from === undefined) return
       const count = Math.min(skippedKeysMax, Math.ceil(skippedBytesMax / meanBytes))
       const skipped = this.skip(cursor.cf, { start: cursor.from, end: this.end }, count)
-      if (skipped === undefined) continue
-      cursor.entries.push({ key: skipped.last, bytes: Math.round(skipped.keys * meanBytes), keys: skipped.keys })
-      cursor.from = nextKey(skipped.last)
-      this.hasSkipped = true
+      // Entries that are much larger than the sample are read, so that a split key can fall among them.
+      if (skipped === undefined || (skipped.bytes ?? 0) > 4 * skippedBytesMax) continue
+      const { bytes = Math.round(skipped.keys * meanBytes), keys, last } = skipped
+      cursor.entries.push({ key: last, bytes, keys })
+      cursor.from = nextKey(last)
+      this.hasGuessed ||= skipped.bytes === undefined
     }
   }
 

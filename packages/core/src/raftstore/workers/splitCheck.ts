@@ -47,8 +47,8 @@ export interface SplitCheckResult {
   /** Ascending, strictly inside the range, never between two versions of a user key. Empty if there is nothing to split. */
   readonly splitKeys: ReadonlyArray<Uint8Array>
   /**
-   * The region's size. It is exact if nothing is written during the scan, with two exceptions: a large region with
-   * split keys may only be sampled, and the scan stops early once it has `batchSplitLimit` split keys.
+   * The region's size. It is exact if nothing is written during the scan, with two exceptions: a large region may
+   * only be sampled, and the scan stops early once it has `batchSplitLimit` split keys.
    */
   readonly bytes: number
   readonly keys: number
@@ -73,15 +73,15 @@ const urgentAt = 2
 const sampledShare = 7 / 8
 
 /**
- * Finds split keys by size, from samples if possible. If the samples give no split key, the region is scanned
- * completely, because samples can miss a few large values.
+ * Finds split keys by size, from samples if possible. If the engine does not know the size of what it skips, and the
+ * samples give no split key, the region is scanned completely, because samples can miss a few large values.
  */
 const checkSize = Effect.fnUntraced(function* (engine: EngineService, task: SplitCheckTask, limits: SplitCheckLimits) {
   const scanWith = (skip?: Skip) =>
     new MergedScan(engine.latest, task.range, limits.scanSliceEntries, skip, familiesOf(task))
   const scan = scanWith(engine.skip)
   const finder = yield* measure(scan, task, limits)
-  if (!scan.hasSkipped) return finder.result()
+  if (!scan.hasGuessed) return finder.result()
   const sampled = finder.result(sampledShare)
   return sampled.splitKeys.length > 0 ? sampled : (yield* measure(scanWith(), task, limits)).result()
 })

@@ -342,14 +342,18 @@ describe("a check of a large region on an engine that can skip entries", () => {
   const small: Data = Array.from({ length: count }, (_, n) => ["default", keyAt(n), entryBytes - 7])
 
   /** Returns the result, and how many entries were read for it. */
-  const checkWithSkips = (data: Data, regionMaxBytes: number) =>
+  const checkWithSkips = (data: Data, regionMaxBytes: number, knowsSizes = false) =>
     Effect.gen(function* () {
       const engine = yield* engineWith(data)
       let read = 0
       const skip: Skip = (cf, range, limit) => {
         const keys: Array<Uint8Array> = []
-        engine.latest.scan(cf, { ...range, limit }, (key) => void keys.push(key))
-        return keys.length < limit ? undefined : { last: keys.at(-1)!, keys: limit }
+        let size = 0
+        engine.latest.scan(cf, { ...range, limit }, (key, value) => {
+          keys.push(key)
+          size += key.length + value.length
+        })
+        return keys.length < limit ? undefined : { last: keys.at(-1)!, keys: limit, ...(knowsSizes && { bytes: size }) }
       }
       const latest: typeof engine.latest = {
         get: () => undefined,
@@ -379,6 +383,16 @@ describe("a check of a large region on an engine that can skip entries", () => {
         expect(read).toBeLessThan(40_000)
         expect(splitKeys).toHaveLength(1)
         expect(Number(text(splitKeys[0]))).toBeWithin(70_000, 71_024)
+      })
+    ))
+
+  test("takes the sizes from an engine that knows them, and then needs no second scan", () =>
+    runTest(
+      Effect.gen(function* () {
+        const data = small.with(50_000, ["default", keyAt(50_000), 1_000_003])
+        const { bytes, read, splitKeys } = yield* checkWithSkips(data, 3_000_000, true)
+        expect([bytes, splitKeys]).toEqual([count * entryBytes + 1_000_000, []])
+        expect(read).toBeLessThan(40_000)
       })
     ))
 
