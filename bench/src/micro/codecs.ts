@@ -59,6 +59,7 @@ export const codecSuite = (): Suite => {
         })
       })
     ),
+    wideMsgs: [],
     lastObservedTime: 0n
   }
   const header = {

@@ -53,6 +53,8 @@ export const PdStore = Schema.Struct({
     used_size: Schema.optional(Schema.String),
     /** The store has no disk, so `capacity` and `available` are 0. PD has no such field. */
     is_in_memory: Schema.optional(Schema.Boolean),
+    /** The store is upgraded, but its cluster still writes the data format of 0.14. PD has no such field. */
+    awaits_upgrades: Schema.optional(Schema.Boolean),
     leader_count: Schema.optional(Schema.Number),
     region_count: Schema.optional(Schema.Number),
     /** The kind of the problem that the cluster status reports for this store. PD has no such field. */

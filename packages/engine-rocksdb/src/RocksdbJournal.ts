@@ -201,7 +201,7 @@ export class RocksdbJournal {
   })
 
   /**
-   * Deletes the journal, so that every release can open the directory. Call it after the close, and only if RocksDB's
+   * Deletes the journal, so that RocksDB's files are all of the data. Call it after the close, and only if RocksDB's
    * files contain all batches.
    */
   remove(): void {

@@ -1,6 +1,15 @@
 /** The journal in front of RocksDB: what a sync costs, and what an open finds after a crash. */
 import { expect, test } from "bun:test"
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from "node:fs"
+import {
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync
+} from "node:fs"
 import { join } from "node:path"
 import { WriteBatch } from "@reefkv/engine"
 import { bytes, copyRunningStore, dumpView, failureReason, runScoped } from "@reefkv/engine/testing"
@@ -77,7 +86,7 @@ test("while RocksDB refuses its commits both files keep their batches, also thro
       expect(yield* failureReason(engine.write(put(2), { sync: true }))).toBe("io")
       const warnings = []
       yield* Effect.provide(engine.close, Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))]))
-      expect([warnings.length, formatOf(directory)]).toEqual([1, "2"])
+      expect([warnings.length, formatOf(directory)]).toEqual([1, "4"])
       expect(lastOf(yield* makeRocksdbEngine({ directory }))).toBe(1)
     })
   ))
@@ -116,13 +125,16 @@ test("a batch that a power loss has cut is dropped as a whole, and the next batc
     })
   ))
 
-test("only a directory with a journal has format version 2, which releases without this journal refuse", () =>
+test("only a directory with a journal has an even format version, which releases without this journal refuse", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
       const whileOpen = Effect.scoped(Effect.map(makeRocksdbStore({ directory }), () => formatOf(directory)))
-      expect([yield* whileOpen, yield* whileOpen]).toEqual(["2", "2"])
-      expect([formatOf(directory), journals(directory)]).toEqual(["1", []])
+      expect([yield* whileOpen, yield* whileOpen]).toEqual(["4", "4"])
+      expect([formatOf(directory), journals(directory)]).toEqual(["3", []])
+      // A tool that opens the directory of an earlier release leaves it to that release.
+      writeFileSync(join(directory, "format"), "1\n")
+      expect([yield* whileOpen, formatOf(directory)]).toEqual(["2", "1"])
     })
   ))
 
@@ -189,9 +201,9 @@ test("a close that cannot reset the format version keeps the journal, so the sto
       const directory = yield* newPath
       yield* Effect.gen(function* () {
         yield* (yield* makeRocksdbStore({ directory })).engine.write(put(1), { sync: true })
-        syncs.failOnce(({ path }) => path.endsWith("format.creating"))
+        syncs.failOnce(({ path }) => path.endsWith("format.next.creating"))
       }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
-      expect(formatOf(directory)).toBe("2")
+      expect(formatOf(directory)).toBe("4")
       expect(lastOf((yield* makeRocksdbStore({ directory })).engine)).toBe(1)
     })
   ))

@@ -16,17 +16,17 @@ const markerName = "engine"
 const formatName = "format"
 
 /**
- * The versions of the data's format that this program reads; it writes the newest. Raise `newest` with every change
- * that an older release would misread: of a store's records, log entries and values, of the scheduler's records, or of
- * an engine's rows. Raise `oldest` when a version cannot be read any more. SQLite's files have versions of their own,
- * for their tables.
+ * The versions of the data's format that this program reads; a new directory gets the newest. Raise `newest` by two with
+ * every change that an older release would misread: of a store's records, log entries and values, of the scheduler's
+ * records, or of an engine's rows. Raise `oldest` when a version cannot be read any more. Version 3 may have wide values.
+ *
+ * A RocksDB directory has the next, even version while it has a journal. Releases that would ignore the journal and lose
+ * its writes refuse that version.
  */
-const dataFormat: { readonly oldest: number; readonly newest: number } = { oldest: 1, newest: 1 }
-/**
- * The format version of a RocksDB directory while it has a journal. Older releases, which would ignore the journal and
- * lose its writes, refuse this version. The next value of `dataFormat.newest` must be greater than this number.
- */
-const journalFormat = 2
+const dataFormat: { readonly oldest: number; readonly newest: number } = { oldest: 1, newest: 3 }
+
+/** SQLite's marker stays at 1, because the version of `data.db` keeps older releases out. */
+const newestOf = (kind: string): number => (kind === "sqlite" ? 1 : dataFormat.newest)
 
 /** Files that identify data of other databases. */
 const foreignFiles: ReadonlyArray<readonly [name: string, owner: string]> = [
@@ -183,17 +183,40 @@ const readFormat = (directory: string): number => {
   return isPresent(path) ? Number(readFileSync(path, "utf8")) : 1
 }
 
-export const hasJournalMark = (directory: string): boolean => readFormat(directory) === journalFormat
+export const hasJournalMark = (directory: string): boolean => [2, 4].includes(readFormat(directory))
 
-export const setJournalMark = (directory: string, hasJournal: boolean): void => {
-  if (hasJournalMark(directory) === hasJournal) return
-  writeWholeFile(join(directory, formatName), `${hasJournal ? journalFormat : dataFormat.newest}\n`)
+const writeFormat = (directory: string, version: number): void => {
+  if (readFormat(directory) === version) return
+  const path = join(directory, formatName)
+  // A failure must not remove the file, because a directory without it has version 1.
+  const write = isPresent(path) ? replaceWholeFile : writeWholeFile
+  write(path, `${version}\n`)
 }
+
+/** Keeps an earlier release's format, which only `raiseFormat` changes. */
+export const setJournalMark = (directory: string, hasJournal: boolean): void => {
+  const version = readFormat(directory)
+  const isNew = hasJournal && readDirectoryMarker(directory) === undefined
+  const withoutJournal = isNew ? dataFormat.newest : hasJournalMark(directory) ? version - 1 : version
+  writeFormat(directory, withoutJournal + (hasJournal ? 1 : 0))
+}
+
+/** True if the directory has a store or a scheduler whose `format` still lets release 0.14 in, and must not. */
+export const hasEarlierFormat = (directory: string): boolean => {
+  const kind = readMarkerFile(directory)
+  if (typeof kind !== "string" || kind === "") return false
+  const version = readFormat(directory)
+  return version >= dataFormat.oldest && version < newestOf(kind)
+}
+
+/** Shuts earlier releases out, durably. The caller must hold the directory's lock. */
+export const raiseFormat = (directory: string): void =>
+  writeFormat(directory, dataFormat.newest + (hasJournalMark(directory) ? 1 : 0))
 
 /** Throws EngineError "newer-version" or "older-version" if this program cannot read the directory's format. */
 const checkFormat = (directory: string, kind: string): void => {
   const { oldest } = dataFormat
-  const newest = kind === "rocksdb" ? journalFormat : dataFormat.newest
+  const newest = newestOf(kind) + (kind === "rocksdb" ? 1 : 0)
   const version = readFormat(directory)
   if (version >= oldest && version <= newest) return
   const isOlder = version < oldest
@@ -213,9 +236,11 @@ const checkFormat = (directory: string, kind: string): void => {
  */
 export const writeDirectoryMarker = (directory: string, kind: string): void => {
   // A conversion may have retired the directory between the caller's check and its lock. In that case this call throws.
-  readDirectoryMarker(directory)
+  const isNew = readDirectoryMarker(directory) === undefined
+  // An earlier release may have begun to create this store.
+  if (isNew && kind !== "sqlite" && isPresent(join(directory, formatName))) raiseFormat(directory)
   const markers = [
-    [join(directory, formatName), `${dataFormat.newest}\n`],
+    [join(directory, formatName), `${newestOf(kind)}\n`],
     [join(directory, markerName), `${kind}\n`]
   ] as const
   writeWholeFiles(markers.filter(([path]) => !isPresent(path)))

@@ -63,8 +63,8 @@ describe.each(archives)("data of release %s on %s", (_release, engine, archive) 
     }
   }, 120_000)
 
-  // A RocksDB directory has version 2 while it has a journal.
-  const newest = engine === "rocksdb" ? 2 : 1
+  // A RocksDB directory has version 4 while it has a journal.
+  const newest = engine === "rocksdb" ? 4 : 1
   test.each([
     ["9", `the data has format version 9, this program knows versions up to ${newest}; use the newer program`],
     [

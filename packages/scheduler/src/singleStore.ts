@@ -249,7 +249,7 @@ export const makeSingleStoreScheduler: Effect.Effect<SingleStoreScheduler, Sched
               : Effect.fail(schedulerError("notFound", `there is no store ${id}`))
           ),
         getAllStores: Effect.sync(() => (store === undefined ? [] : [store])),
-        storeHeartbeat: () => Effect.void,
+        storeHeartbeat: () => Effect.undefined,
         regionHeartbeat: () => {},
         operatorSteps: () => Stream.never,
         askBatchSplit: (region, count) => allocSplitIds(ids, region, count),

@@ -6,12 +6,20 @@ export const RELEASE: string = workspace.version
 /** The oldest release whose processes may share a cluster or a directory with this one. */
 const oldestBeside = { major: 0, minor: 14 }
 
-/** True if `release`, such as `0.9.0`, may not run beside this one. False for any other text, such as a commit's hash. */
-export const isTooOld = (release: string): boolean => {
+/** The first release that reads wide values in lock and write records. */
+const firstWide = { major: 0, minor: 15 }
+
+/** Returns undefined if `release` is any other text, such as a commit's hash. */
+const isBefore = (release: string, other: typeof oldestBeside): boolean | undefined => {
   const [, major, minor] = /^(\d+)\.(\d+)/.exec(release) ?? []
-  if (major === undefined) return false
-  return (Number(major) - oldestBeside.major || Number(minor) - oldestBeside.minor) < 0
+  return major === undefined ? undefined : (Number(major) - other.major || Number(minor) - other.minor) < 0
 }
+
+/** True if `release`, such as `0.9.0`, may not run beside this one. False for any other text, such as a commit's hash. */
+export const isTooOld = (release: string): boolean => isBefore(release, oldestBeside) === true
+
+export const readsWideValues = (release: string): boolean => isBefore(release, firstWide) === false
+export const predatesWideValues = (release: string): boolean => isBefore(release, firstWide) === true
 
 /** The refusal of a process that is too old. `subject` names the process, and `release` is undefined if it is unknown. */
 export const tooOldText = (subject: string, release: string | undefined): string => {

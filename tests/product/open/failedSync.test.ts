@@ -27,7 +27,7 @@ test.each([
   ["sqlite", "store/raft.db-wal"],
   ["sqlite", "scheduler/data.db-wal"],
   ["rocksdb", "store/raft/raft.db-wal"],
-  ["rocksdb", "store/format.creating"]
+  ["rocksdb", "store/format.next.creating"]
 ])("%s: the sync of %s fails in the close", async (engine, file) => {
   using syncs = watchSyncs()
   await expectReport(engine, () => syncs.failOnce(({ path }) => path.endsWith(join(file))))

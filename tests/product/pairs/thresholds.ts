@@ -56,6 +56,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "rpc/grpc/http2/frames.receiveWindow": ["value", "point-writes"],
   "server/store/transport/raftFrames.FRAME_BYTES_MAX": ["value", "raw-keys"],
   "storage/mvcc/LockRecord.shortValueMaxBytes": ["value", "raw-transactions", "watches", "sql"],
+  "storage/mvcc/LockRecord.wideValueMaxBytes": ["value", "raw-transactions", "watches", "sql"],
   "storage/mvcc/PagedReader.pageRowsMax": ["items", "raw-transactions"],
   "storage/mvcc/ScanValues.rangeValueBytesMax": ["value", "snapshots"],
   "storage/feed/FeedStream.messageBytesMax": ["total", "watches", "live-queries", "sql"],

@@ -4,11 +4,11 @@ import { makeMemoryArchive, readTimeline } from "@reefkv/backup"
 import { Effect } from "effect"
 import { dayMs, moment, startWriter, viewOf } from "../writerWorld.ts"
 
-/** A store keeps a value of more than 255 bytes in a second row. */
-const long = "l".repeat(256)
+/** A store keeps a value of more than 2,048 bytes in a second row. */
+const long = "l".repeat(2_049)
 
 export const twoBases = Effect.fnUntraced(function* ({ archive, skip, store }) {
-  yield* store.write({ grows: "s".repeat(255), shrinks: long, deleted: long, empty: "", first: "1", kept: long })
+  yield* store.write({ grows: "s".repeat(2_048), shrinks: long, deleted: long, empty: "", first: "1", kept: long })
   yield* store.raw.put("raw", "bytes")
   const writer = yield* startWriter(store, archive)
   yield* writer.flush

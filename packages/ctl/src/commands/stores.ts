@@ -54,6 +54,9 @@ const show = (stores: ReadonlyArray<PdStore>): string => {
   )
 }
 
+const awaitsUpgrades =
+  "\nThe cluster writes the data format of 0.14 until every store is upgraded or removed. Then it refuses stores of 0.14."
+
 const lostQuorums = Effect.map(clusterHealth, ({ problems }) => problems.filter(({ kind }) => kind === "no-quorum"))
 
 export const stores = Command.make(
@@ -65,6 +68,7 @@ export const stores = Command.make(
     // Ignore errors, because the table is useful even without these notes.
     const problems = yield* Effect.orElseSucceed(lostQuorums, () => [])
     const notes = problems.map(({ text }) => `\n${text}. LEADERS counts their last leaders; see \`ctl status\`.`)
+    if (all.some(({ status }) => status.awaits_upgrades === true)) notes.push(awaitsUpgrades)
     yield* print(all, () => show(all) + notes.join(""))
   })
 ).pipe(Command.withDescription("List all stores except removed ones"))

@@ -220,6 +220,8 @@ const start = Effect.fnUntraced(function* (
       startLimitMs: scheduler.time.startLimitMs,
       trustsTimestamps: true
     },
+    // The directory's upgrade has shut release 0.14 out, and the store has no other replica.
+    hasWideValues: () => true,
     timestampNow: scheduler.timestampUnsafe,
     lastTimestamp: scheduler.prewriteTimestamp,
     transport: Effect.succeed(noTransport)

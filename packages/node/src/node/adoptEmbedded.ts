@@ -18,7 +18,13 @@ import { KvError } from "@reefkv/client"
 import { makeToolClient } from "@reefkv/embedded"
 import { finishJoining, inspectEmbedded, joinParts } from "@reefkv/embedded/tools"
 import { conversionProblem, Engine, readDirectoryMarker } from "@reefkv/engine"
-import { automaticCommand, loadGcRecords, makeCommandLog, validateSchedulerConfig } from "@reefkv/scheduler"
+import {
+  automaticCommand,
+  loadGcRecords,
+  makeCommandLog,
+  validateSchedulerConfig,
+  wideSwitchCommand
+} from "@reefkv/scheduler"
 import { awaitEmptyPeers, ConfigProblems, listen } from "@reefkv/server"
 import { Effect } from "effect"
 import { backupArchive, loadBackups } from "../backup/backupArchive.ts"
@@ -50,7 +56,8 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
     }))
     // Turn automatic GC on for the cluster, because embedded stores of all releases collect their old versions.
     const { foundedMs = 0 } = yield* loadGcRecords(log)
-    yield* log.write([...commands, automaticCommand(foundedMs)], { sync: true })
+    // An embedded store writes wide values, so no store of 0.14 may join.
+    yield* log.write([...commands, automaticCommand(foundedMs), wideSwitchCommand], { sync: true })
   })
   yield* Effect.provide(correctStore, SqliteEngine.layer({ directory }))
   yield* addRaftLog(directory)

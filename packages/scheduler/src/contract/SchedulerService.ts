@@ -37,6 +37,8 @@ export interface MemberInfo {
 
 /** A store, for control tools. */
 export interface StoreStatus {
+  /** True if the cluster has the switch for wide values. */
+  readonly hasWideValues?: boolean
   readonly store: metapb.Store
   readonly stats: pdpb.StoreStats | undefined
   readonly liveness: Liveness
@@ -259,7 +261,9 @@ export interface SchedulerServiceShape extends Records {
   ): Effect.Effect<void, SchedulerError>
   /** Offline → Up. Rejected for a tombstone. */
   cancelRemoveStore(storeId: StoreId): Effect.Effect<void, SchedulerError>
-  storeHeartbeat(stats: pdpb.StoreStats): Effect.Effect<{ readonly state: metapb.NodeState }, SchedulerError>
+  storeHeartbeat(
+    stats: pdpb.StoreStats
+  ): Effect.Effect<Pick<pdpb.StoreHeartbeatResponse, "state" | "hasWideValues">, SchedulerError>
   readonly stores: Effect.Effect<ReadonlyArray<StoreStatus>>
   /**
    * Records that no region that the store leads will have a further commit at or before `ts`. If the store includes a

@@ -61,7 +61,7 @@ const noScheduler = (clusterId: ClusterId, addressOf: (id: number) => string | u
           : Effect.succeed(metapb.Store.create({ id, address }))
       }),
     getAllStores: refused,
-    storeHeartbeat: () => Effect.void,
+    storeHeartbeat: () => Effect.undefined,
     regionHeartbeat: () => {},
     operatorSteps: () => Stream.never,
     askBatchSplit: () => refused,

@@ -218,7 +218,10 @@ describe("stores", () => {
         const { service } = yield* startScheduler(new MemoryDisk(), quiet)
         yield* bootstrap(service)
         expect((yield* refusalOf(service.storeHeartbeat(statsOf(99)))).reason).toBe("notFound")
-        expect(yield* service.storeHeartbeat(statsOf(1, { usedSize: 7 }))).toEqual({ state: metapb.NodeState.Serving })
+        expect(yield* service.storeHeartbeat(statsOf(1, { usedSize: 7 }))).toEqual({
+          state: metapb.NodeState.Serving,
+          hasWideValues: false
+        })
         expect((yield* service.getStore(1)).stats?.usedSize).toBe(7)
         yield* service.putStore(makeStore(101))
         yield* service.removeStore(101, { force: true })

@@ -58,7 +58,7 @@ test.each([
       const { service } = yield* startScheduler(new MemoryDisk())
       yield* service.bootstrap(makeStore(1, fields), whole)
       yield* service.putStore(makeStore(2, fields))
-      expect(yield* service.storeHeartbeat(statsOf(2))).toEqual({ state: metapb.NodeState.Serving })
+      expect((yield* service.storeHeartbeat(statsOf(2))).state).toBe(metapb.NodeState.Serving)
     })
   )
 )
@@ -88,7 +88,7 @@ test("an upgraded scheduler refuses the heartbeats of old stores, and accepts ea
       expect((yield* refusalOf(heartbeat(2, 8))).reason).toBe("stale")
       for (const id of [2, 1]) {
         yield* service.putStore(makeStore(id, { ...ofRelease(RELEASE), run: runOf(8) }))
-        expect(yield* heartbeat(id, 8)).toEqual({ state: metapb.NodeState.Serving })
+        expect((yield* heartbeat(id, 8)).state).toBe(metapb.NodeState.Serving)
       }
     })
   ))

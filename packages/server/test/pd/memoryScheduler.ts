@@ -262,7 +262,7 @@ export const makeMemoryScheduler = (): MemoryScheduler => {
     storeHeartbeat: (next) =>
       needed(() => {
         stats.set(next.storeId, next)
-        return { state: metapb.NodeState.Serving }
+        return { state: metapb.NodeState.Serving, hasWideValues: false }
       }),
     stores: Effect.sync(() => [...stores.values()].map(storeStatus)),
     reportResolvedTs: (id, ts) => needed(() => void resolved.set(id, ts)),

@@ -31,6 +31,7 @@ export const startCluster = Effect.gen(function* () {
     config: { maxReplicas: 1, mergeScheduleLimit: 0, hotRegionScheduleLimit: 0 }
   })
   const starting = yield* assembleStore({
+    hasWideValues: () => true,
     config: defaultStoreConfig,
     meta: metapb.Store.create({ address: "store:20160" }),
     apiVersion: "V1",

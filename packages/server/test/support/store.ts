@@ -8,7 +8,7 @@ import {
   makeGrpcServer,
   makeHealth
 } from "@reefkv/rpc"
-import { defaultStorageConfig, makeStorage, type StorageConfig } from "@reefkv/storage"
+import { defaultStorageConfig, makeStorage, makeWideValues, type StorageConfig } from "@reefkv/storage"
 import { MemoryRouter } from "@reefkv/storage/testing"
 import type { ReplyLimit, ReplyMemory } from "@reefkv/wire"
 import { kvrpcpb, metapb, services, tikvpb } from "@reefkv/wire"
@@ -59,7 +59,9 @@ export const makeStore = Effect.fnUntraced(function* (
     engine,
     scheduler: { timestamp: Effect.succeed(0n), gcSafePoint: Effect.succeed(0n) }
   })
+  const wideValues = yield* makeWideValues(engine)
   const tikv = yield* makeTikvService({
+    wideValues,
     clusterId: CLUSTER_ID,
     router,
     storage,
@@ -83,7 +85,7 @@ export const makeStore = Effect.fnUntraced(function* (
     const { regionEpoch, peers } = router.regionOf(regionId)
     return kvrpcpb.Context.create({ regionId, regionEpoch, peer: peers[0], clusterId: CLUSTER_ID })
   }
-  return { engine, clock, router, storage, tikv, health, server, port, channel, context }
+  return { engine, clock, router, storage, tikv, health, server, port, channel, context, wideValues }
 })
 
 type Command = NonNullable<tikvpb.BatchCommandsRequest_Request["cmd"]>

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test"
 import { type GrpcChannel, GrpcCode, type GrpcError, makeGrpcChannel } from "@reefkv/rpc"
+import { makeWideValues } from "@reefkv/storage"
 import { eraftpb, metapb, raft_serverpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Stream } from "effect"
 import { sealedBatchRaft, sealHeaders } from "../../src/store/transport/raftSeal.ts"
@@ -52,6 +53,28 @@ describe("raft messages", () => {
         single.end()
         expect(yield* Queue.take(ended)).toBeUndefined()
         expect(router.raftFrames.at(-1)?.[0]?.message?.index).toBe(1_000)
+      })
+    ))
+
+  test("of a store with wide values are dropped until the receiver has saved the switch", () =>
+    run(
+      Effect.gen(function* () {
+        const { channel, engine, router, wideValues } = yield* makeStore()
+        const send = Effect.fnUntraced(function* (index: number) {
+          const ended = yield* Deferred.make<GrpcError | undefined>()
+          const stream = channel.bidi(methods.BatchRaft, {
+            message: () => {},
+            ended: (error) => Deferred.doneUnsafe(ended, Exit.succeed(error))
+          })
+          stream.write(tikvpb.BatchRaftMessage.create({ wideMsgs: [messageTo(1, index)] }))
+          stream.end()
+          expect(yield* Deferred.await(ended)).toBeUndefined()
+        })
+        yield* send(1)
+        while (!wideValues.isOn()) yield* Effect.sleep(1)
+        yield* send(2)
+        expect(router.raftFrames).toEqual([[messageTo(1, 2)]])
+        expect((yield* makeWideValues(engine)).isOn()).toBe(true)
       })
     ))
 

@@ -37,7 +37,7 @@ describe("framesOf", () => {
   test("the estimate of large messages is at most a tenth below their encoded size", () => {
     for (const bytes of [0, 100, 10_000, 1_000_000]) {
       const one = message(7, bytes)
-      const encoded = encode(tikvpb.BatchRaftMessage, { msgs: [one], lastObservedTime: 0n }).length
+      const encoded = encode(tikvpb.BatchRaftMessage, { msgs: [one], wideMsgs: [], lastObservedTime: 0n }).length
       expect(estimateBytes(one)).toBeGreaterThan(encoded * 0.9)
       expect(decode(raft_serverpb.RaftMessage, encode(raft_serverpb.RaftMessage, one))).toEqual(one)
     }

@@ -14,7 +14,14 @@ import {
 } from "@reefkv/core"
 import { Engine, EngineError, type EngineService, RaftLog, type RaftLogService } from "@reefkv/engine"
 import { deadlockBinding, handOverReplicas, makeDeadlockLink, schedulerClientOver } from "@reefkv/server"
-import { assembleStore, everyCommand, type OtherStores, type Storage, type TransactionStep } from "@reefkv/storage"
+import {
+  assembleStore,
+  everyCommand,
+  makeWideValues,
+  type OtherStores,
+  type Storage,
+  type TransactionStep
+} from "@reefkv/storage"
 import { differenceFromPlainScan } from "@reefkv/storage/testing"
 import {
   composeTimestamp,
@@ -23,6 +30,7 @@ import {
   hasFeature,
   metapb,
   PLAIN_STORE_FEATURES,
+  RELEASE,
   StoreFeature,
   type StoreId,
   services as wireServices
@@ -141,6 +149,8 @@ export class SimStore {
    * A scenario uses this to pause the process between the lease check and the allocation.
    */
   checkedTso: LocalTso | undefined
+  /** The release that the store announces at its next start. */
+  release: string
   private readonly env: StoreEnvironment
   /** The number of scans that were answered from blocks. Each such scan was compared with a plain scan. */
   scansCompared = 0
@@ -153,6 +163,7 @@ export class SimStore {
     this.host = new Host(env.world, `s${slot}`, env.clockRate)
     this.disk = new SimDisk(env.world, `s${slot}`, env.diskTimes)
     this.kind = env.kind
+    this.release = env.record.gitHash ?? RELEASE
     env.net.rpc.features.set(this.host, () => this.announcedFeatures())
   }
 
@@ -259,19 +270,29 @@ export class SimStore {
       const client = yield* schedulerClientOver(yield* connectToPd(host, env.scheduler(), env.net.rpc))
       const { reportResolved, ...asking } = client
       let isHandingOver = false
+      const wideValues = yield* makeWideValues(open.engine)
       const services = Context.make(Engine, open.engine).pipe(
         Context.add(RaftLog, open.raftLog),
-        Context.add(SchedulerClient, {
-          ...(env.isCollecting && reportResolved ? { reportResolved } : {}),
-          ...asking,
-          storeHeartbeat: (stats) => client.storeHeartbeat(isHandingOver ? { ...stats, isStopping: true } : stats)
-        }),
+        Context.add(
+          SchedulerClient,
+          wideValues.sharedWith({
+            ...(env.isCollecting && reportResolved ? { reportResolved } : {}),
+            ...asking,
+            storeHeartbeat: (stats) => client.storeHeartbeat(isHandingOver ? { ...stats, isStopping: true } : stats)
+          })
+        ),
         Context.add(CpuMeter, () => self.cpu?.()),
         Context.add(StoreEvents, { listening: () => true, emit: (event: StoreEvent) => env.onEvent(self, event) })
       )
       const { clocks, router, storage, store } = yield* assembleStore({
         config: env.config,
-        meta: metapb.Store.create({ address: `${host.name}:20160`, version: "8.5.0", ...env.record }),
+        meta: metapb.Store.create({
+          address: `${host.name}:20160`,
+          version: "8.5.0",
+          ...env.record,
+          gitHash: self.release
+        }),
+        hasWideValues: wideValues.isOn,
         apiVersion: env.apiVersion,
         storage: {
           scanSliceEntries: env.config.scanSliceEntries,

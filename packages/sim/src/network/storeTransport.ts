@@ -102,7 +102,7 @@ export class RaftFrame implements Frame {
     this.to = to
     this.toStoreId = toStoreId
     this.messages = msgs
-    const bytes = encode(tikvpb.BatchRaftMessage, { msgs: [...msgs], lastObservedTime: 0n })
+    const bytes = encode(tikvpb.BatchRaftMessage, { msgs: [...msgs], wideMsgs: [], lastObservedTime: 0n })
     let mark = markAlso(raftMark, bytes.length)
     for (let i = 0; i < bytes.length; i++) mark = Math.imul(mark ^ bytes[i]!, 2654435761)
     this.bytes = bytes

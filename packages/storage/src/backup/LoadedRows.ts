@@ -11,7 +11,7 @@ import {
 } from "@reefkv/wire"
 import { defaultStorageConfig } from "../command/StorageConfig.ts"
 import { checkKeySize, checkValue } from "../command/sizeLimits.ts"
-import { shortValueMaxBytes } from "../mvcc/LockRecord.ts"
+import { shortValueMaxBytes, wideValueMaxBytes } from "../mvcc/LockRecord.ts"
 import { encodeWrite } from "../mvcc/WriteRecord.ts"
 
 interface Family {
@@ -31,7 +31,8 @@ const blockBytes = 256 * 1024
 
 /**
  * Encodes a backup's items as rows. All transactional keys get the same start and commit timestamps, so a later value
- * of a key overwrites its rows and leaves no old version.
+ * of a key overwrites its rows and leaves no old version. The target is an embedded database, which always has wide
+ * values.
  */
 export class LoadedRows {
   private readonly startSuffix: Uint8Array
@@ -39,6 +40,8 @@ export class LoadedRows {
   private readonly longRecord: Uint8Array
   /** The write record of an empty inline value, used as a template. Its last byte is the length of the value. */
   private readonly shortRecord: Uint8Array
+  /** The same for a wide value, whose length has two bytes. */
+  private readonly wideRecord: Uint8Array
   private block = new ArrayBuffer(0)
   private used = 0
 
@@ -48,6 +51,8 @@ export class LoadedRows {
     this.commitSuffix = appendTimestamp(EMPTY, commitTs)
     this.longRecord = encodeWrite({ type: "put", startTs })
     this.shortRecord = encodeWrite({ type: "put", startTs, shortValue: EMPTY })
+    const wide = encodeWrite({ type: "put", startTs, shortValue: new Uint8Array(wideValueMaxBytes) })
+    this.wideRecord = wide.slice(0, -wideValueMaxBytes)
   }
 
   /**
@@ -58,7 +63,7 @@ export class LoadedRows {
     const { value } = item
     const stored = this.storedKey(txnPrefix, item)
     const writeKey = this.joined(stored, this.commitSuffix)
-    if (value !== undefined && value.length > shortValueMaxBytes) {
+    if (value !== undefined && value.length > wideValueMaxBytes) {
       families.default.put(this.joined(stored, this.startSuffix), value)
       families.write.put(writeKey, this.longRecord)
       return
@@ -66,8 +71,10 @@ export class LoadedRows {
     if (mayExist) families.default.delete(this.joined(stored, this.startSuffix))
     if (value === undefined) families.write.delete(writeKey)
     else {
-      const record = this.joined(this.shortRecord, value)
-      record[this.shortRecord.length - 1] = value.length
+      const head = value.length > shortValueMaxBytes ? this.wideRecord : this.shortRecord
+      const record = this.joined(head, value)
+      if (head === this.wideRecord) record[head.length - 2] = value.length >> 8
+      record[head.length - 1] = value.length & 0xff
       families.write.put(writeKey, record)
     }
   }

@@ -8,7 +8,7 @@
 import type { WriteCommand } from "@reefkv/core"
 import type { ReadView } from "@reefkv/engine"
 import { cdcpb, decodeMemcomparable, EMPTY, equalBytes, keyOfVersioned, startsWith, timestampOf } from "@reefkv/wire"
-import type { LockRecord } from "../mvcc/LockRecord.ts"
+import { type LockRecord, tikvShortValue } from "../mvcc/LockRecord.ts"
 import type { MvccReader } from "../mvcc/MvccReader.ts"
 import { decodeStoredLock, locksIn } from "../mvcc/SharedLocks.ts"
 import { decodeWrite, isChange, type WriteRecord } from "../mvcc/WriteRecord.ts"
@@ -37,7 +37,7 @@ export type Change =
 export interface RowForm {
   /**
    * If true, the client gets only commits, each with its value. Otherwise it also gets prewrites and rollbacks, and a
-   * long value is sent only with the prewrite.
+   * wide or long value is sent only with the prewrite.
    */
   readonly commitsOnly: boolean
   readonly oldValues: boolean
@@ -127,7 +127,7 @@ export const rowOf = (
   const isInPrewrite = change.type === "commit" && !change.isWhole && !commitsOnly
   const known = change.type === "commit" ? change.value : undefined
   const value =
-    !isPut || (isInPrewrite && record.shortValue === undefined) ? EMPTY : (known ?? reader.valueOf(key, record))
+    !isPut || (isInPrewrite && tikvShortValue(record) === undefined) ? EMPTY : (known ?? reader.valueOf(key, record))
   const previous = oldValues && !isInPrewrite ? reader.newestPut(key, timestampBefore(change)) : undefined
   // The row type COMMITTED is a commit that includes its value, for a client that has not seen the prewrite.
   const isWhole = commitsOnly || (change.type === "commit" && change.isWhole)

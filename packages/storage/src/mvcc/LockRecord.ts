@@ -4,11 +4,21 @@
  *   none ──lock──▶ pessimistic ──prewrite──▶ put, delete or lock ──commit, rollback──▶ none
  *
  * The encoding is TiKV's (`components/txn_types/src/lock.rs`). Two fields that TiKV treats as optional are not written:
- * "last change", which only saves TiKV some reads, and "source", which serves change data capture.
+ * "last change", which only saves TiKV some reads, and "source", which serves change data capture. The field `V`, for a
+ * wide value, is ReefKV's own.
  */
 import { kvrpcpb, Reader } from "@reefkv/wire"
 import type { MvccKey } from "./MvccKey.ts"
-import { RecordWriter, readByte, readFixed64, readLetter, readRaw, readSized, unknownLetter } from "./recordBytes.ts"
+import {
+  RecordWriter,
+  readByte,
+  readFixed64,
+  readLetter,
+  readRaw,
+  readSized,
+  readWide,
+  unknownLetter
+} from "./recordBytes.ts"
 
 /** `lock`: the transaction does not change the key, but no other may. `pessimistic`: not prewritten yet. */
 export type LockType = "put" | "delete" | "lock" | "pessimistic"
@@ -27,8 +37,7 @@ export interface LockRecord {
    */
   readonly ttlMs: number
   /**
-   * The value, if it has at most `shortValueMaxBytes`. A longer value is stored in the `default` column family at
-   * `startTs`.
+   * The value, if it is short or wide. A long value is stored in the `default` column family at `startTs`.
    */
   readonly shortValue?: Uint8Array | undefined
   /**
@@ -55,7 +64,21 @@ export interface LockRecord {
   readonly generation?: number | undefined
 }
 
+/** The longest value that TiKV and release 0.14 keep in a record: the field `v`, with one byte of length. */
 export const shortValueMaxBytes = 255
+/**
+ * The longest *wide* value: the field `V`, with two bytes of length. A read of it searches one family instead of two. A
+ * value of this size may also be stored as a long value, so only the record tells where its value is.
+ */
+export const wideValueMaxBytes = 2_048
+
+/** True if a new record holds the value itself. `hasWideValues` is the cluster's switch: see WideValues.ts. */
+export const fitsInRecord = ({ length }: Uint8Array, hasWideValues: boolean): boolean =>
+  length <= (hasWideValues ? wideValueMaxBytes : shortValueMaxBytes)
+
+/** The record's value as TiKV would have it in the record. Clients see a wide value as a long one. */
+export const tikvShortValue = ({ shortValue }: Pick<LockRecord, "shortValue">): Uint8Array | undefined =>
+  shortValue !== undefined && shortValue.length <= shortValueMaxBytes ? shortValue : undefined
 
 const letters = { put: "P", delete: "D", lock: "L", pessimistic: "S" } as const
 const types: ReadonlyMap<string, LockType> = new Map([
@@ -72,8 +95,10 @@ export const encodeLock = (lock: LockRecord): Uint8Array => {
   out.varint(lock.startTs)
   out.varint(BigInt(lock.ttlMs))
   if (lock.shortValue !== undefined) {
-    out.letter("v")
-    out.byte(lock.shortValue.length)
+    const { length } = lock.shortValue
+    out.letter(length > shortValueMaxBytes ? "V" : "v")
+    if (length > shortValueMaxBytes) out.byte(length >> 8)
+    out.byte(length & 0xff)
     out.raw(lock.shortValue)
   }
   if (lock.forUpdateTs !== 0n) {
@@ -124,6 +149,7 @@ export const decodeLock = (bytes: Uint8Array): LockRecord => {
   while (reader.pos < reader.limit) {
     const field = readLetter(reader)
     if (field === "v") lock.shortValue = readRaw(reader, readByte(reader))
+    else if (field === "V") lock.shortValue = readWide(reader)
     else if (field === "f") lock.forUpdateTs = readFixed64(reader)
     else if (field === "t") lock.txnSize = readFixed64(reader)
     else if (field === "c") lock.minCommitTs = readFixed64(reader)

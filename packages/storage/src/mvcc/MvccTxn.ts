@@ -33,6 +33,8 @@ export class MvccTxn {
   unconfirmedTs: bigint | undefined
   /** True if the writes remove a lock of this transaction. */
   hasUnlocked = false
+  /** See `Outcome.isPartial`. */
+  isPartial = false
 
   /** `writes` can be shared by the transactions of one request. */
   constructor(reader: MvccReader, startTs: bigint, writes: Array<WriteCommand> = [], bounds?: RegionBounds) {

@@ -19,7 +19,7 @@ import { PageFill } from "../region/PageFill.ts"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
 import type { Refused } from "../region/Walk.ts"
 import { ScanValues, type TakeValue } from "./ScanValues.ts"
-import { shortValueStart } from "./WriteRecord.ts"
+import { findShortValue, type ValueSpan } from "./WriteRecord.ts"
 
 /** Each method that returns a boolean returns false once the reply is too large, or its page is full. */
 export class ReplyPairs {
@@ -28,6 +28,8 @@ export class ReplyPairs {
   readonly budget: ReplyBudget
   private readonly page: PairWriter
   private readonly longValues: ScanValues
+  /** Reused for each row. */
+  private readonly span: ValueSpan = { start: 0, end: 0 }
 
   constructor(
     budget: ReplyBudget,
@@ -72,11 +74,10 @@ export class ReplyPairs {
   addPut(view: ReadView, put: RowCursor): boolean {
     if (!this.beginPair(put)) return false
     const pair = this.page.count - 1
-    const start = shortValueStart(put)
-    if (start >= 0) {
-      const length = put.values[start - 1]!
-      if (!this.take(length)) return false
-      this.page.setValue(pair, put.values, start, start + length)
+    if (findShortValue(put, this.span)) {
+      const { end, start } = this.span
+      if (!this.take(end - start)) return false
+      this.page.setValue(pair, put.values, start, end)
     } else if (this.longValues.add(pair, put)) {
       if (!this.longValues.read(view, this.takeValue)) return false
       this.page.copyIfLarge()

@@ -7,18 +7,20 @@
  *
  * The encoding is TiKV's (`components/txn_types/src/write.rs`), without its optional fields. One of those is the "GC
  * fence", which protects a record that is written again after another replica has collected it. ReefKV does not need
- * the fence, because it collects garbage through the Raft log, identically on every replica.
+ * the fence, because it collects garbage through the Raft log, identically on every replica. The field `V` is
+ * ReefKV's own: see `wideValueMaxBytes`.
  */
 import type { RowCursor } from "@reefkv/engine"
 import { newBytes, Reader, Writer } from "@reefkv/wire"
-import { readByte, readLetter, readRaw, unknownLetter } from "./recordBytes.ts"
+import { shortValueMaxBytes } from "./LockRecord.ts"
+import { readByte, readLetter, readRaw, readWide, unknownLetter } from "./recordBytes.ts"
 
 export type WriteType = "put" | "delete" | "lock" | "rollback"
 
 export interface WriteRecord {
   readonly type: WriteType
   readonly startTs: bigint
-  /** The value, if it is short. A longer value is stored in the `default` column family at `startTs`. */
+  /** The value, if it is short or wide. A long value is stored in the `default` column family at `startTs`. */
   readonly shortValue?: Uint8Array | undefined
   readonly hasOverlappedRollback?: boolean
 }
@@ -54,7 +56,7 @@ export const isRollback = (record: Uint8Array): boolean => record[0] === letters
 /** Puts and deletes change what a read finds; locks and rollbacks do not. */
 export const isChange = ({ type }: WriteRecord): boolean => type === "put" || type === "delete"
 
-const [valueLetter, overlapLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
+const [valueLetter, wideValueLetter, overlapLetter] = ["v".charCodeAt(0), "V".charCodeAt(0), "R".charCodeAt(0)]
 
 /**
  * Caches the encoded type and start timestamp of the last record, because most records of a commit begin with the same
@@ -82,13 +84,15 @@ const headOf = (type: WriteType, startTs: bigint): Uint8Array => {
 export const encodeWrite = ({ hasOverlappedRollback, shortValue, startTs, type }: WriteRecord): Uint8Array => {
   const head = headOf(type, startTs)
   if (shortValue === undefined && !hasOverlappedRollback) return head
-  const at = head.length
-  const record = newBytes(at + (shortValue ? 2 + shortValue.length : 0) + (hasOverlappedRollback ? 1 : 0))
+  const isWide = shortValue !== undefined && shortValue.length > shortValueMaxBytes
+  const valueAt = head.length + (isWide ? 3 : 2)
+  const record = newBytes((shortValue ? valueAt + shortValue.length : head.length) + (hasOverlappedRollback ? 1 : 0))
   record.set(head)
   if (shortValue !== undefined) {
-    record[at] = valueLetter
-    record[at + 1] = shortValue.length
-    record.set(shortValue, at + 2)
+    record[head.length] = isWide ? wideValueLetter : valueLetter
+    if (isWide) record[valueAt - 2] = shortValue.length >> 8
+    record[valueAt - 1] = shortValue.length & 0xff
+    record.set(shortValue, valueAt)
   }
   if (hasOverlappedRollback) record[record.length - 1] = overlapLetter
   return record
@@ -106,34 +110,44 @@ export const decodeWrite = (bytes: Uint8Array): WriteRecord => {
   while (reader.pos < reader.limit) {
     const field = readLetter(reader)
     if (field === "v") shortValue = readRaw(reader, readByte(reader))
+    else if (field === "V") shortValue = readWide(reader)
     else if (field === "R") hasOverlappedRollback = true
     else throw unknownLetter(reader, field)
   }
   return { type, startTs, shortValue, hasOverlappedRollback }
 }
 
-const [shortValueLetter, rollbackLetter] = ["v".charCodeAt(0), "R".charCodeAt(0)]
 const varintBytesMax = 10
 
+/** The position of a value in the buffer of a cursor. */
+export interface ValueSpan {
+  start: number
+  end: number
+}
+
 /**
- * Returns the offset of the short value in the record at the cursor, or -1 if the record has none. The byte before the
- * value is its length. Throws the same errors as `decodeWrite`.
+ * Sets `span` to the value in the record at the cursor. Returns false if the record has none. Throws the same errors as
+ * `decodeWrite`.
  */
-export const shortValueStart = (row: RowCursor): number => {
+export const findShortValue = (row: RowCursor, span: ValueSpan): boolean => {
   const { valueEnd, valueStart, values } = row
   let at = valueStart + 1
   while (at < valueStart + varintBytesMax && values[at]! >= 0x80) at++
   let isValid = values[at++]! < 0x80
-  let start = -1
+  let hasValue = false
   while (isValid && at < valueEnd) {
     const letter = values[at++]
-    if (letter === shortValueLetter && at < valueEnd) {
-      start = at + 1
-      at = start + values[at]!
-    } else isValid = letter === rollbackLetter
+    const isWide = letter === wideValueLetter
+    if (isWide ? at + 1 < valueEnd : letter === valueLetter && at < valueEnd) {
+      const length = isWide ? (values[at++]! << 8) | values[at++]! : values[at++]!
+      span.start = at
+      at += length
+      span.end = at
+      hasValue = true
+    } else isValid = letter === overlapLetter
   }
   if (!isValid || at !== valueEnd) decodeWrite(row.value())
-  return start
+  return hasValue
 }
 
 /** Copies the start timestamp of the valid record at `start` to `out`, encoded like the suffix of a versioned key. */

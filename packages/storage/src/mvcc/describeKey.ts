@@ -1,11 +1,14 @@
-/** Lists everything that a store holds for a key, for debugging: its lock, its write records and its values. */
+/**
+ * Lists everything that a store holds for a key, for debugging: its lock, its write records and its values. A wide value is
+ * listed among the long values, where TiKV has it.
+ */
 import { appendTimestamp, EMPTY, kvrpcpb, nextKey, TIMESTAMP_MAX, timestampOf } from "@reefkv/wire"
 import type { ReplyBudget } from "../region/ReplyBudget.ts"
-import { opOf } from "./LockRecord.ts"
+import { opOf, tikvShortValue } from "./LockRecord.ts"
 import type { MvccKey } from "./MvccKey.ts"
 import type { MvccReader } from "./MvccReader.ts"
 import type { StoredLock } from "./SharedLocks.ts"
-import type { WriteType } from "./WriteRecord.ts"
+import type { WriteRecord, WriteType } from "./WriteRecord.ts"
 
 const { MvccInfo, MvccLock, MvccValue, MvccWrite, Op } = kvrpcpb
 
@@ -19,12 +22,17 @@ const ops: Readonly<Record<WriteType, kvrpcpb.Op>> = {
 /** Describes a key, with its newest records first. Returns undefined if they do not fit in the reply. */
 export const describeKey = (reader: MvccReader, key: MvccKey, budget: ReplyBudget): kvrpcpb.MvccInfo | undefined => {
   const writes: Array<kvrpcpb.MvccWrite> = []
-  const values: Array<kvrpcpb.MvccValue> = []
+  const values = new Map<bigint, Uint8Array>()
+  const addWide = (record: Pick<WriteRecord, "startTs" | "shortValue">): void => {
+    if (record.shortValue !== tikvShortValue(record)) values.set(record.startTs, record.shortValue ?? EMPTY)
+  }
   let fits = true
   reader.everyVersion(key, ({ commitTs, write }) => {
-    const { hasOverlappedRollback = false, shortValue = EMPTY, startTs, type } = write
+    const { hasOverlappedRollback = false, startTs, type } = write
+    const shortValue = tikvShortValue(write) ?? EMPTY
+    addWide(write)
     writes.push(MvccWrite.create({ type: ops[type], startTs, commitTs, shortValue, hasOverlappedRollback }))
-    fits = budget.take(EMPTY, shortValue)
+    fits = budget.take(EMPTY, write.shortValue ?? EMPTY)
     return fits
   })
   const range = {
@@ -34,14 +42,18 @@ export const describeKey = (reader: MvccReader, key: MvccKey, budget: ReplyBudge
   }
   if (fits) {
     reader.view.scan("default", range, (versioned, value) => {
-      values.push(MvccValue.create({ startTs: timestampOf(versioned), value }))
+      values.set(timestampOf(versioned), value)
       fits = budget.take(EMPTY, value)
       return fits
     })
   }
   if (!fits) return undefined
   const lock = reader.storedLock(key)
-  return MvccInfo.create({ writes, values, lock: lock === undefined ? undefined : describeLock(lock) })
+  if (lock !== undefined && lock.type !== "shared") addWide(lock)
+  const newestFirst = [...values]
+    .sort(([a], [b]) => Number(b - a))
+    .map(([startTs, value]) => MvccValue.create({ startTs, value }))
+  return MvccInfo.create({ writes, values: newestFirst, lock: lock === undefined ? undefined : describeLock(lock) })
 }
 
 const describeLock = (lock: StoredLock): kvrpcpb.MvccLock =>
@@ -52,7 +64,7 @@ const describeLock = (lock: StoredLock): kvrpcpb.MvccLock =>
         type: opOf(lock),
         startTs: lock.startTs,
         primary: lock.primary,
-        shortValue: lock.shortValue ?? EMPTY,
+        shortValue: tikvShortValue(lock) ?? EMPTY,
         ttl: lock.ttlMs,
         forUpdateTs: lock.forUpdateTs,
         txnSize: lock.txnSize,

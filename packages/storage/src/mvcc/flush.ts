@@ -11,7 +11,7 @@
  */
 import { kvrpcpb } from "@reefkv/wire"
 import { aborted, alreadyExists, KeyFailure, keyIsLocked } from "./KeyFailure.ts"
-import { type LockRecord, type LockType, shortValueMaxBytes } from "./LockRecord.ts"
+import { fitsInRecord, type LockRecord, type LockType } from "./LockRecord.ts"
 import { type MvccKey, mvccKey } from "./MvccKey.ts"
 import type { MvccTxn } from "./MvccTxn.ts"
 import { checkAssertion, checkVersions, exclusiveLock } from "./prewrite.ts"
@@ -32,7 +32,8 @@ const unknownTxnSize = 2n ** 64n - 1n
 export const flush = (
   txn: MvccTxn,
   request: kvrpcpb.FlushRequest,
-  memory: TxnMemory
+  memory: TxnMemory,
+  { hasWideValues } = { hasWideValues: false }
 ): ReadonlyArray<kvrpcpb.KeyError> => {
   if (request.generation === 0) throw aborted("flush needs a generation above 0")
   const locked: Array<kvrpcpb.KeyError> = []
@@ -40,7 +41,7 @@ export const flush = (
   for (const mutation of request.mutations) {
     const key = mvccKey(mutation.key)
     try {
-      flushKey(txn, request, key, mutation, memory)
+      flushKey(txn, request, key, mutation, memory, hasWideValues)
     } catch (failure) {
       if (!(failure instanceof KeyFailure)) throw failure
       if (failure.kind === "assertion") {
@@ -68,7 +69,8 @@ const flushKey = (
   request: kvrpcpb.FlushRequest,
   key: MvccKey,
   mutation: kvrpcpb.Mutation,
-  memory: TxnMemory
+  memory: TxnMemory,
+  hasWideValues: boolean
 ): void => {
   const { startTs } = txn
   const { generation, lockTtl: ttlMs, primaryKey: primary } = request
@@ -93,7 +95,7 @@ const flushKey = (
   }
   if (type === undefined) return
 
-  const isLong = type === "put" && mutation.value.length > shortValueMaxBytes
+  const isLong = type === "put" && !fitsInRecord(mutation.value, hasWideValues)
   if (isLong) txn.putValue(key, mutation.value)
   else if (existing !== undefined && hasLongValue(existing)) txn.deleteValue(key)
   txn.putLock(key, {

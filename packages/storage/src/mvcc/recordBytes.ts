@@ -4,7 +4,10 @@
  */
 import { getUint64, newBytes, partOfBytes, putUint64, type Reader, WireError } from "@reefkv/wire"
 
-const INITIAL_BYTES = 512
+/** Enough for a lock with a wide value. */
+const INITIAL_BYTES = 4_096
+/** Up to this length, a loop copies faster than `set`, which needs a view. */
+const LOOP_BYTES_MAX = 128
 /** A variable-length integer of 64 bits takes at most this many bytes. */
 const VARINT_BYTES_MAX = 10
 
@@ -66,7 +69,8 @@ export class RecordWriter {
     const { bytes, length } = this
     if (bytes.length > INITIAL_BYTES) return bytes.slice(0, length)
     const record = newBytes(length)
-    for (let i = 0; i < length; i++) record[i] = bytes[i] as number
+    if (length > LOOP_BYTES_MAX) record.set(bytes.subarray(0, length))
+    else for (let i = 0; i < length; i++) record[i] = bytes[i] as number
     spare = bytes
     return record
   }
@@ -92,6 +96,8 @@ export const readRaw = (reader: Reader, length: number): Uint8Array => {
 export const readByte = (reader: Reader): number =>
   reader.pos < reader.limit ? (reader.buffer[reader.pos++] as number) : (readRaw(reader, 1)[0] as number)
 export const readLetter = (reader: Reader): string => String.fromCharCode(readByte(reader))
+/** Reads bytes whose length is a big-endian integer of two bytes. */
+export const readWide = (reader: Reader): Uint8Array => readRaw(reader, (readByte(reader) << 8) | readByte(reader))
 export const readSized = (reader: Reader): Uint8Array => readRaw(reader, reader.uint53() / 2)
 export const readFixed64 = (reader: Reader): bigint => getUint64(readRaw(reader, 8), 0)
 

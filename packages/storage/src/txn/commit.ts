@@ -1,10 +1,11 @@
-/** KvCommit commits all keys of the request atomically. The transaction is committed once its primary key is. */
+/** KvCommit commits all keys of the request, or none. The transaction is committed once its primary key is. */
 import { kvrpcpb, services } from "@reefkv/wire"
 import { commitKey } from "../mvcc/commit.ts"
 import { aborted, KeyFailure, txnLockNotFound } from "../mvcc/KeyFailure.ts"
 import { type MvccKey, mvccKey } from "../mvcc/MvccKey.ts"
 import type { MvccTxn } from "../mvcc/MvccTxn.ts"
 import type { TxnMemory } from "../mvcc/TxnMemory.ts"
+import { commitInParts } from "./commitInParts.ts"
 import { farCommit } from "./farWrites.ts"
 import { txnCommand } from "./txnCommand.ts"
 
@@ -29,14 +30,14 @@ export const kvCommit = txnCommand<kvrpcpb.CommitRequest, kvrpcpb.CommitResponse
   startTsOf: ({ startVersion }) => startVersion,
   regionError: (regionError) => CommitResponse.create({ regionError }),
   failed: (error) => CommitResponse.create({ error }),
-  run: (txn, { commitVersion, keys }, { txnMemory }) => {
+  run: (txn, { commitVersion, keys }, { config, txnMemory }) => {
     if (commitVersion <= txn.startTs) {
       throw aborted(`transaction ${txn.startTs} cannot commit at ${commitVersion}, before its start`)
     }
     if (txn.startTs < txnMemory.safePoints.highest)
       for (const key of keys) checkPrewritten(txn, mvccKey(key), txnMemory)
     try {
-      for (const key of keys) commitKey(txn, mvccKey(key), commitVersion)
+      commitInParts(txn, keys, config, (key) => commitKey(txn, key, commitVersion))
     } catch (failure) {
       if (failure instanceof KeyFailure && failure.keyError.commitTsExpired !== undefined)
         txnMemory.refusedCommits.onRefused(failure.keyError.commitTsExpired)

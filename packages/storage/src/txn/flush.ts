@@ -19,8 +19,8 @@ export const kvFlush = txnCommand<kvrpcpb.FlushRequest, kvrpcpb.FlushResponse>({
   startTsOf: ({ startTs }) => startTs,
   regionError: (regionError) => FlushResponse.create({ regionError }),
   failed: (error) => FlushResponse.create({ errors: [error] }),
-  run: (txn, request, { txnMemory }) => {
-    const errors = [...flush(txn, request, txnMemory)]
+  run: (txn, request, { hasWideValues, txnMemory }) => {
+    const errors = [...flush(txn, request, txnMemory, { hasWideValues: hasWideValues() })]
     checkStart(txn, txnMemory, request.mutations)
     return FlushResponse.create({ errors })
   }

@@ -16,6 +16,7 @@ import { MvccTxn } from "../mvcc/MvccTxn.ts"
 import { rollbackIfLocked, rollbackKey } from "../mvcc/rollback.ts"
 import { locksIn } from "../mvcc/SharedLocks.ts"
 import { refusalOf } from "./checks.ts"
+import { commitInParts } from "./commitInParts.ts"
 import { keysLockedBy, needsOfUnlock } from "./locksInRegion.ts"
 
 const { ResolveLockResponse } = kvrpcpb
@@ -67,11 +68,17 @@ export const kvResolveLock: Command<kvrpcpb.ResolveLockRequest, kvrpcpb.ResolveL
         type: "atomic",
         isAllowedOnFullDisk: true,
         keys: keys.map((key) => mvccKey(key).stored),
-        run: (view) =>
-          atomically(resolved, (writes) => {
+        run: (view) => {
+          let isPartial = false
+          const outcome = atomically(resolved, (writes) => {
             const txn = new MvccTxn(new MvccReader(view), startVersion, writes)
-            for (const key of keys) resolveKey(txn, mvccKey(key), commitVersion, env)
+            const resolve = (key: MvccKey) => resolveKey(txn, key, commitVersion, env)
+            if (commitVersion === 0n) for (const key of keys) resolve(mvccKey(key))
+            else commitInParts(txn, keys, env.config, resolve)
+            isPartial = txn.isPartial
           })
+          return { ...outcome, isPartial }
+        }
       }
     }
     const ends = new Map(

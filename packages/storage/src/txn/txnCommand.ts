@@ -94,10 +94,11 @@ export const txnCommand = <Request extends CommandRequest, Response extends TxnR
         return orKeyError<Outcome<Response>>(
           () => {
             const reply = command.run(txn, request, env, mvccKeys, ignoresPending)
-            const { isCommitTsCalculated, startTs, unconfirmedTs: ts, writes } = txn
+            const { isCommitTsCalculated, isPartial, startTs, unconfirmedTs: ts, writes } = txn
             return {
               reply,
               writes,
+              isPartial,
               wait: writes.length === 0 ? command.waitOf?.(request, reply) : undefined,
               commitsAfterTs: isCommitTsCalculated ? startTs : undefined,
               unconfirmed:

@@ -9,7 +9,12 @@ import { bytes } from "../support/world.ts"
 const spaced = (value: Uint8Array): string => hex(value).replace(/..(?=.)/g, "$& ")
 const ts = fc.bigInt({ min: 1n, max: 0xffff_ffff_ffff_ffffn })
 const key = fc.uint8Array({ minLength: 1, maxLength: 40 })
-const shortValue = fc.option(fc.uint8Array({ maxLength: 255 }), { nil: undefined })
+const shortValue = fc.option(
+  fc
+    .constantFrom(0, 1, 100, 255, 256, 257, 511, 2_048)
+    .chain((length) => fc.nat(255).map((byte) => new Uint8Array(length).fill(byte))),
+  { nil: undefined }
+)
 
 test("the bytes are those of docs/internals/formats.md", async () => {
   const { stored } = mvccKey(bytes("ab"))

@@ -9,7 +9,7 @@ import { ReplyPairs } from "../../src/mvcc/ReplyPairs.ts"
 import { readOf } from "../../src/mvcc/read.ts"
 import { ScanWalk } from "../../src/mvcc/ScanWalk.ts"
 import { BlockSummary } from "../../src/mvcc/summary/BlockSummary.ts"
-import { decodeWrite, encodeWrite, shortValueStart } from "../../src/mvcc/WriteRecord.ts"
+import { decodeWrite, encodeWrite, findShortValue } from "../../src/mvcc/WriteRecord.ts"
 import { ReplyBudget } from "../../src/region/ReplyBudget.ts"
 import { differenceFromPlainScan } from "../../src/testing/plainScan.ts"
 
@@ -56,7 +56,7 @@ const lockOf = (primary: Uint8Array) =>
 
 const version = fc.record({
   type: fc.constantFrom("put", "put", "put", "put", "delete", "rollback"),
-  valueBytes: fc.constantFrom(0, 3, 255, 256, 300, 300)
+  valueBytes: fc.constantFrom(0, 3, 255, 256, 513, 300, 300)
 })
 const history = fc.record({
   versions: fc.oneof(
@@ -90,8 +90,10 @@ test("a page has the pairs of a plain model, and takes exactly their bytes from 
         for (const [n, { type, valueBytes }] of versions.entries()) {
           const startTs = firstTs + 2n * BigInt(n)
           const value = type === "put" ? new Uint8Array(valueBytes).fill(i + n) : undefined
-          if (value !== undefined && valueBytes > 255) rows.default!.push([appendTimestamp(stored, startTs), value])
-          const record = encodeWrite({ type, startTs, shortValue: valueBytes > 255 ? undefined : value })
+          // The values of 256 and 513 bytes are wide.
+          const isLong = valueBytes === 300
+          if (value !== undefined && isLong) rows.default!.push([appendTimestamp(stored, startTs), value])
+          const record = encodeWrite({ type, startTs, shortValue: isLong ? undefined : value })
           rows.write!.push([appendTimestamp(stored, startTs + 1n), record])
           if (n < seenVersions && type !== "rollback") visible = value
         }
@@ -129,8 +131,8 @@ test("a page has the pairs of a plain model, and takes exactly their bytes from 
   )
 })
 
-test("shortValueStart accepts the same records as decodeWrite", async () => {
-  const letters = fc.constantFrom(0, 1, 2, 0x80, 0xff, ...Buffer.from("vvR"))
+test("findShortValue accepts the same records as decodeWrite", async () => {
+  const letters = fc.constantFrom(0, 1, 2, 0x80, 0xff, ...Buffer.from("vvVR"))
   await fc.assert(
     fc.property(fc.nat(11), fc.array(letters, { maxLength: 6 }), (varintBytes, rest) => {
       const record = Uint8Array.of(0x50, ...new Array(varintBytes).fill(0x81), ...rest)
@@ -147,8 +149,8 @@ test("shortValueStart accepts the same records as decodeWrite", async () => {
         }
       }
       const atCursor = () => {
-        const start = shortValueStart(row)
-        return start < 0 ? undefined : row.values.subarray(start, start + row.values[start - 1]!)
+        const span = { start: 0, end: 0 }
+        return findShortValue(row, span) ? row.values.subarray(span.start, span.end) : undefined
       }
       expect(outcomeOf(atCursor)).toBe(outcomeOf(() => decodeWrite(record).shortValue))
     }),

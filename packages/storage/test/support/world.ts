@@ -43,6 +43,7 @@ export const makeWorld = async (
   config: Partial<StorageConfig> = {},
   {
     digests,
+    hasWideValues,
     logger,
     raftLog,
     raftEntryMaxBytes = 8 << 20,
@@ -51,6 +52,7 @@ export const makeWorld = async (
     timestamp
   }: {
     readonly digests?: Digests
+    readonly hasWideValues?: () => boolean
     readonly raftLog?: Pick<RaftLogService, "mismatches">
     readonly logger?: Logger.Logger<unknown, void>
     readonly raftEntryMaxBytes?: number
@@ -77,6 +79,7 @@ export const makeWorld = async (
       router,
       engine,
       ...(raftLog && { raftLog }),
+      ...(hasWideValues && { hasWideValues }),
       timestampNow: () => clock.timestamp || undefined,
       ...(steps === undefined ? {} : { steps }),
       scheduler: {

@@ -419,6 +419,8 @@ export interface StoreRun {
   usage: StoreUsage | undefined
   /** The cluster's only store is an older copy, and keeps its peers, because the operator has accepted the loss. */
   acceptsLoss: boolean
+  /** From a store: it has saved the switch for wide values. In the response to GetStore: the cluster has that switch. */
+  hasWideValues: boolean
 }
 
 function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
@@ -434,7 +436,8 @@ function makeStoreRun(partial: Partial<StoreRun> = {}): StoreRun {
     endedAt: partial.endedAt ?? "",
     abilities: partial.abilities,
     usage: partial.usage,
-    acceptsLoss: partial.acceptsLoss ?? false
+    acceptsLoss: partial.acceptsLoss ?? false,
+    hasWideValues: partial.hasWideValues ?? false
   }
 }
 
@@ -442,6 +445,10 @@ export function writeStoreRun(m: StoreRun, w: Writer): void {
   if (m.endedAt !== "") {
     w.string(m.endedAt)
     w.tag(162)
+  }
+  if (m.hasWideValues) {
+    w.bool(m.hasWideValues)
+    w.tag(96)
   }
   if (m.acceptsLoss) {
     w.bool(m.acceptsLoss)
@@ -506,7 +513,8 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
     endedAt: "",
     abilities: undefined,
     usage: undefined,
-    acceptsLoss: false
+    acceptsLoss: false,
+    hasWideValues: false
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -553,8 +561,11 @@ export function readStoreRun(r: Reader, end: number): StoreRun {
       case 88:
         m.acceptsLoss = r.bool()
         break
+      case 96:
+        m.hasWideValues = r.bool()
+        break
       default:
-        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 20])
+        r.unknown(tag, "metapb.StoreRun", [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 20])
     }
   }
   return m

@@ -668,16 +668,25 @@ export const SnapshotMeta: Codec<SnapshotMeta> = {
 export interface SnapshotChunk {
   message: RaftMessage | undefined
   data: Uint8Array
+  /** ReefKV's own: replaces `message` if the sender has the switch for wide values, so that release 0.14 refuses the snapshot. */
+  wideMessage: RaftMessage | undefined
 }
 
 function makeSnapshotChunk(partial: Partial<SnapshotChunk> = {}): SnapshotChunk {
   return {
     message: partial.message,
-    data: partial.data ?? EMPTY
+    data: partial.data ?? EMPTY,
+    wideMessage: partial.wideMessage
   }
 }
 
 export function writeSnapshotChunk(m: SnapshotChunk, w: Writer): void {
+  if (m.wideMessage !== undefined) {
+    const start = w.mark()
+    writeRaftMessage(m.wideMessage, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.data.length > 0) {
     w.bytes(m.data)
     w.tag(18)
@@ -693,7 +702,8 @@ export function writeSnapshotChunk(m: SnapshotChunk, w: Writer): void {
 export function readSnapshotChunk(r: Reader, end: number): SnapshotChunk {
   const m: SnapshotChunk = {
     message: undefined,
-    data: EMPTY
+    data: EMPTY,
+    wideMessage: undefined
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -707,8 +717,14 @@ export function readSnapshotChunk(r: Reader, end: number): SnapshotChunk {
       case 18:
         m.data = r.bytes()
         break
+      case 16002: {
+        const to = r.enter()
+        m.wideMessage = readRaftMessage(r, to)
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "raft_serverpb.SnapshotChunk", [1, 2])
+        r.unknown(tag, "raft_serverpb.SnapshotChunk", [1, 2, 2000])
     }
   }
   return m

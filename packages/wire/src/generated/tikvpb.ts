@@ -1285,16 +1285,25 @@ export const BatchCommandsResponse_Response: Codec<BatchCommandsResponse_Respons
 export interface BatchRaftMessage {
   msgs: raft_serverpb.RaftMessage[]
   lastObservedTime: bigint
+  /** ReefKV's own: replaces `msgs` if the sender has the switch for wide values, so that release 0.14 sees no message. */
+  wideMsgs: raft_serverpb.RaftMessage[]
 }
 
 function makeBatchRaftMessage(partial: Partial<BatchRaftMessage> = {}): BatchRaftMessage {
   return {
     msgs: partial.msgs ?? [],
-    lastObservedTime: partial.lastObservedTime ?? 0n
+    lastObservedTime: partial.lastObservedTime ?? 0n,
+    wideMsgs: partial.wideMsgs ?? []
   }
 }
 
 export function writeBatchRaftMessage(m: BatchRaftMessage, w: Writer): void {
+  for (let i = m.wideMsgs.length - 1; i >= 0; i--) {
+    const start = w.mark()
+    raft_serverpb.writeRaftMessage(m.wideMsgs[i]!, w)
+    w.lengthSince(start)
+    w.tag(16002)
+  }
   if (m.lastObservedTime !== 0n) {
     w.uint64(m.lastObservedTime)
     w.tag(104)
@@ -1310,7 +1319,8 @@ export function writeBatchRaftMessage(m: BatchRaftMessage, w: Writer): void {
 export function readBatchRaftMessage(r: Reader, end: number): BatchRaftMessage {
   const m: BatchRaftMessage = {
     msgs: [],
-    lastObservedTime: 0n
+    lastObservedTime: 0n,
+    wideMsgs: []
   }
   while (r.pos < end) {
     const tag = r.tag()
@@ -1324,8 +1334,14 @@ export function readBatchRaftMessage(r: Reader, end: number): BatchRaftMessage {
       case 104:
         m.lastObservedTime = r.uint64()
         break
+      case 16002: {
+        const to = r.enter()
+        m.wideMsgs.push(raft_serverpb.readRaftMessage(r, to))
+        r.leave(to)
+        break
+      }
       default:
-        r.unknown(tag, "tikvpb.BatchRaftMessage", [1, 13])
+        r.unknown(tag, "tikvpb.BatchRaftMessage", [1, 13, 2000])
     }
   }
   return m

@@ -46,7 +46,7 @@ const inRecords = ({ engine, handle }: RunningStore): string | undefined => {
       const records = byRegion.get(Number(id)) ?? new Map<string, Uint8Array>()
       records.set(tail, value.slice())
       byRegion.set(Number(id), records)
-    } else if (!/^store\/(ident$|deleted-ranges$|newest-commit$|safe-points\/)/.test(text))
+    } else if (!/^store\/(ident$|deleted-ranges$|newest-commit$|wide-values$|safe-points\/)/.test(text))
       stray ??= `the record ${text}`
   })
   if (stray !== undefined) return stray

@@ -12,10 +12,10 @@ import type { Step, TransactionRecord } from "../checkers/isolation.ts"
 
 const prefix = "list/"
 /**
- * Padding for values, so that some lists are too long to be stored inline in their version record
- * (`shortValueMaxBytes`).
+ * Padding for values, by the key's number, so that some lists become wide (`shortValueMaxBytes`), and some too long for
+ * their version record (`wideValueMaxBytes`).
  */
-const padding = "-".repeat(16)
+const paddings = [0, 16, 0, 128].map((length) => "-".repeat(length))
 /**
  * The length of a long key. Two long keys exceed the client's size limit for small transactions, so the transaction
  * commits in two phases.
@@ -76,7 +76,7 @@ export class Lists {
     const place = this.open.indexOf(key)
     if (length >= this.options.valuesMax && place >= 0) this.open[place] = this.newKey()
     const value = String(++this.values)
-    return this.keys.indexOf(key) % 2 === 0 ? value : value + padding
+    return value + paddings.at(this.keys.indexOf(key) % paddings.length)
   }
   private newKey(): string {
     const name = `${prefix}${String(this.keys.length).padStart(3, "0")}`

@@ -17,7 +17,7 @@ const timeouts = { timeoutMs: 2_000, attemptTimeoutMs: 400 }
 const lastReadsMaxMs = 30_000
 const historyMs = 1_500
 /** The length of a long value. A transaction stores such a value in the column family `default`. */
-const longBytes = 260
+const longBytes = 2_050
 
 const draw = (seed: number): RunOptions => {
   const rng = new Rng(`dual options ${seed}`)

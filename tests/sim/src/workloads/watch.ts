@@ -27,7 +27,8 @@ const lastChangesMaxMs = 30_000
 const deaths = 0.05
 const keysAtOnceMax = 4
 /** This value is too long to be stored inside a lock record. */
-const longValue = "x".repeat(300)
+/** A wide value and a long one. */
+const paddings = ["x".repeat(300), "x".repeat(2_050)] as const
 const longValues = 0.1
 /** Average interval at which a watching client is killed. */
 const watcherLifeMs = 1_500
@@ -128,7 +129,11 @@ export class Writer implements Acting {
         if (rng.chance(0.2)) yield* txn.lock([keyOf(rng.below(run.options.keys))])
         for (const key of keys) {
           if (rng.chance(0.2)) txn.delete(key)
-          else txn.put(key, `${this.process.host.name} ${++this.written}${rng.chance(longValues) ? longValue : ""}`)
+          else
+            txn.put(
+              key,
+              `${this.process.host.name} ${++this.written}${rng.chance(longValues) ? paddings[this.written % 2] : ""}`
+            )
         }
       })
     this.process.run("a transaction", (client) => client.transaction(body), done)

@@ -1,7 +1,7 @@
 /** Regions and stores in PD's HTTP API. Names and units are PD's, for pd-ctl and dashboards. */
 
 import type { RegionStatus, StoreStatus } from "@reefkv/scheduler"
-import { metapb, type pdpb, shortSizeText } from "@reefkv/wire"
+import { metapb, type pdpb, readsWideValues, shortSizeText } from "@reefkv/wire"
 import { diskOf } from "../../monitoring/diskOf.ts"
 
 const MIB = 1024 * 1024
@@ -109,6 +109,7 @@ export const storeJson = (status: StoreStatus) => {
       capacity: shortSizeText(disk.capacity),
       available: shortSizeText(disk.available),
       used_size: shortSizeText(stats?.usedSize ?? 0),
+      ...(status.hasWideValues === false && readsWideValues(store.gitHash) ? { awaits_upgrades: true } : {}),
       ...(disk.isInMemory ? { is_in_memory: true } : {}),
       leader_count: status.leaderCount,
       leader_weight: 1,

@@ -123,7 +123,7 @@ export const schedulerClientOver = Effect.fnUntraced(function* (
       call(methods.StoreHeartbeat, (header) =>
         pdpb.StoreHeartbeatRequest.create({ header, stats: withDetour(stats) })
       ).pipe(
-        Effect.map(({ tokenTimeMs }) => clients?.time.onSchedulerTime(tokenTimeMs, monotonicMs)),
+        Effect.tap(({ tokenTimeMs }) => Effect.sync(() => clients?.time.onSchedulerTime(tokenTimeMs, monotonicMs))),
         Effect.tapError(noteRefusal)
       ),
     regionHeartbeat: heartbeats.send,

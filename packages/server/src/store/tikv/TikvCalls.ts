@@ -4,7 +4,7 @@
  */
 import type { RouterService } from "@reefkv/core"
 import type { Call } from "@reefkv/rpc"
-import type { Storage, StorageClocks } from "@reefkv/storage"
+import type { Storage, StorageClocks, WideValues } from "@reefkv/storage"
 import type { ClusterId, kvrpcpb, ReplyLimit } from "@reefkv/wire"
 import type { Clients } from "../../access/Clients.ts"
 import type { ForwardTargets } from "./forwarding/ForwardTargets.ts"
@@ -24,6 +24,8 @@ export interface TikvParts {
   /** Wall-clock time in milliseconds since the epoch, because gRPC deadlines use it. */
   readonly nowMs: () => number
   readonly limits: TikvLimits
+  /** Without it, the messages of stores that have the switch are dropped. */
+  readonly wideValues?: WideValues | undefined
   /** The limit on the size of replies to TiKV's clients. If absent, they get the same limit as ReefKV's own clients. */
   readonly replyLimit?: ReplyLimit | undefined
   /** The access rules. If absent, every client may do everything. */

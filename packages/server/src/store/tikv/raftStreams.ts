@@ -4,9 +4,13 @@
  *
  * A message for another store or cluster means that the sender has an outdated address. The stream is rejected, so that the
  * sender asks the scheduler for the address again.
+ *
+ * A store with the switch for wide values puts its messages into fields that release 0.14 skips. The receiver takes them
+ * only once it has saved the switch too. Until then it drops them, and Raft sends them again.
  */
 import type { RouterService, SnapshotRefused } from "@reefkv/core"
 import { type Binding, clientStream, type Flow, GrpcCode, type Inbound, type Reply } from "@reefkv/rpc"
+import type { WideValues } from "@reefkv/storage"
 import { type ClusterId, type raft_serverpb, services } from "@reefkv/wire"
 import { Cause, Effect, FiberSet, Queue, type Scope, Stream } from "effect"
 import { wrongCluster } from "../transport/clusterHeader.ts"
@@ -22,6 +26,7 @@ interface RaftCalls {
     readonly clusterId: ClusterId
     readonly router: Pick<RouterService, "storeId" | "onRaftMessages" | "onSnapshot">
     readonly limits: Pick<TikvLimits, "snapshotChunksWaitingMax">
+    readonly wideValues?: WideValues | undefined
   }
 }
 
@@ -36,10 +41,10 @@ export const raftBindings = Effect.fnUntraced(function* (
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   return [
     clientStream(methods.Raft, (reply) =>
-      messagesInto(calls, reply, (message: raft_serverpb.RaftMessage) => [message])
+      messagesInto(calls, reply, (message: raft_serverpb.RaftMessage) => ({ msgs: [message], wideMsgs: [] }))
     ),
     sealedOrPlain(
-      (method) => clientStream(method, (reply) => messagesInto(calls, reply, ({ msgs }) => msgs)),
+      (method) => clientStream(method, (reply) => messagesInto(calls, reply, (batch) => batch)),
       methods.BatchRaft,
       watchSeals(sealedBatchRaft, () => calls.count("broken-seal:BatchRaft"))
     ),
@@ -72,18 +77,27 @@ const sealedOrPlain = <M>(bind: (method: M) => StreamBinding, plain: M, sealed: 
 const messagesInto = <Frame>(
   calls: RaftCalls,
   reply: Reply<raft_serverpb.Done>,
-  messagesOf: (frame: Frame) => ReadonlyArray<raft_serverpb.RaftMessage>
+  batchOf: (frame: Frame) => Readonly<Record<"msgs" | "wideMsgs", ReadonlyArray<raft_serverpb.RaftMessage>>>
 ): Inbound<Frame> => ({
   message: (frame) => {
-    const messages = messagesOf(frame)
+    const { msgs, wideMsgs } = batchOf(frame)
+    const isWide = wideMsgs.length > 0
+    const messages = isWide ? wideMsgs : msgs
     calls.count("BatchRaft")
     const refusal = wrongStore(calls, messages)
-    if (refusal === undefined) calls.parts.router.onRaftMessages(messages)
-    else reply.fail(GrpcCode.failedPrecondition, refusal)
+    if (refusal !== undefined) reply.fail(GrpcCode.failedPrecondition, refusal)
+    else if (!isWide || ensureWide(calls)) calls.parts.router.onRaftMessages(messages)
   },
   halfClosed: () => reply.send({}),
   cancelled: () => {}
 })
+
+/** Returns true if the store has the switch for wide values. Otherwise it begins to save the switch. */
+const ensureWide = ({ parts: { wideValues } }: RaftCalls): boolean => {
+  if (wideValues?.isOn() === true) return true
+  wideValues?.request()
+  return false
+}
 
 const wrongStore = (calls: RaftCalls, messages: ReadonlyArray<raft_serverpb.RaftMessage>): string | undefined => {
   const own = calls.parts.router.storeId()
@@ -119,11 +133,15 @@ class SnapshotStream implements Inbound<raft_serverpb.SnapshotChunk> {
       this.offer(this.chunks, chunk.data)
       return
     }
-    const head = chunk.message
+    const head = chunk.wideMessage ?? chunk.message
     const refusal =
       head === undefined ? "the first chunk of a snapshot has no raft message" : wrongStore(this.calls, [head])
     if (head === undefined || refusal !== undefined) {
       this.reply.fail(head === undefined ? GrpcCode.invalidArgument : GrpcCode.failedPrecondition, refusal ?? "")
+      return
+    }
+    if (chunk.wideMessage !== undefined && !ensureWide(this.calls)) {
+      this.reply.fail(GrpcCode.resourceExhausted, "the store has not saved the switch for wide values yet")
       return
     }
     this.calls.count("Snapshot")

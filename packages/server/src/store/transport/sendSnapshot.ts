@@ -11,7 +11,7 @@
  */
 import { StallTimer, TransportError } from "@reefkv/core"
 import { connectTcp, frameRequest, GrpcCode, type GrpcError, openRequestLink } from "@reefkv/rpc"
-import { type ClusterId, EMPTY, type raft_serverpb } from "@reefkv/wire"
+import { type ClusterId, raft_serverpb } from "@reefkv/wire"
 import { Clock, Deferred, Effect, Latch, type Scope, Stream } from "effect"
 import { parseAddress } from "../../port/OnePort.ts"
 import { clusterHeaders } from "./clusterHeader.ts"
@@ -40,6 +40,8 @@ export interface SendSnapshotOptions {
   /** The longest time without progress. Default: no limit. */
   readonly timeoutMs?: number | undefined
   readonly clusterId?: ClusterId | undefined
+  /** See `RaftLinkOptions.hasWideValues`. */
+  readonly hasWideValues?: (() => boolean) | undefined
   readonly onSent?: ((bytes: number) => void) | undefined
 }
 
@@ -47,7 +49,7 @@ export const sendSnapshotTo = Effect.fnUntraced(function* (
   address: string,
   head: raft_serverpb.RaftMessage,
   chunks: Stream.Stream<Uint8Array, unknown>,
-  { clusterId, onSent, timeoutMs }: SendSnapshotOptions
+  { clusterId, hasWideValues, onSent, timeoutMs }: SendSnapshotOptions
 ): Effect.fn.Return<void, TransportError, Scope.Scope> {
   const failure = (reason: TransportError["reason"], message: string): TransportError =>
     transportError(reason, `snapshot to ${address}: ${message}`)
@@ -103,10 +105,12 @@ export const sendSnapshotTo = Effect.fnUntraced(function* (
     timer?.onProgress()
     onSent?.(bytes)
   })
-  const write = (chunk: raft_serverpb.SnapshotChunk) => writer.write(frameRequest(sealedSnapshot, chunk))
+  const write = (chunk: Partial<raft_serverpb.SnapshotChunk>) =>
+    writer.write(frameRequest(sealedSnapshot, raft_serverpb.SnapshotChunk.create(chunk)))
   const pump = Effect.gen(function* () {
-    yield* write({ message: head, data: EMPTY })
-    yield* Stream.runForEach(chunks, (data) => write({ message: undefined, data })).pipe(
+    // The snapshot's view is older than this call, so it has no wide record unless the switch is on by now.
+    yield* write(hasWideValues?.() === true ? { wideMessage: head } : { message: head })
+    yield* Stream.runForEach(chunks, (data) => write({ data })).pipe(
       Effect.mapError((error) => failure("closed", `its chunks cannot be read: ${textOf(error)}`))
     )
     sentAll = true

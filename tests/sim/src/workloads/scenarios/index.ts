@@ -81,6 +81,7 @@ import { rerunLocks } from "./transactions/rerunLocks.ts"
 import { slowDisks } from "./transactions/slowDisks.ts"
 import { storeTimestamps } from "./transactions/storeTimestamps.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
+import { wideValues } from "./transactions/wideValues.ts"
 
 const files = [
   splits,
@@ -141,6 +142,7 @@ const files = [
   checkedReads,
   rangeDeletions,
   waitingReaders,
+  wideValues,
   hotRows,
   rerunLocks,
   largeRerunLocks,
