@@ -165,7 +165,7 @@ const folderRules = [
     ["worker"],
     ["log", "table"],
     ["data", "directory", "salvage"],
-    ["space"],
+    ["space", "convert"],
     ["store"]
   ]),
   ...folders("scheduler", "packages/scheduler/src", [

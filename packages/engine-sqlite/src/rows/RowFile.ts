@@ -49,11 +49,6 @@ export class RowFile {
     this.digestedBatch = header?.rows
   }
 
-  /** True if no table has a row. */
-  isEmpty(): boolean {
-    return this.families.every((cf) => this.statement(`SELECT 1 FROM cf_${cf} LIMIT 1`).get() === undefined)
-  }
-
   /** The size of all keys and values, if the digests know it. */
   digestedBytes(): number | undefined {
     if (this.digestedBatch === undefined) return undefined

@@ -1,8 +1,9 @@
 /**
  * Reads a family of the old layout in key order, and verifies it.
  *
- * Invariant: each key from the start on lies in exactly one piece. A piece has either rows that match their checksums and
- * their digest, or damage. So a row that the file has lost is never passed over in silence, as far as the file has digests.
+ * Invariant: each key from the start on lies in a piece of damage, or in a piece of rows that match their checksums and their
+ * digest. So a row that the file has lost is never passed over in silence, as far as the file has digests. A range that
+ * differs from its digest is followed by its readable rows, for a salvage.
  */
 import { type ColumnFamily, compareBytes, isBytes, isSumOfKey, rowSum, successor } from "@reefkv/engine"
 import { isCorruptPage, isUnreadablePage, wrongContent } from "../file/corruption.ts"
@@ -64,7 +65,7 @@ export class VerifiedRows {
     for (let next: Uint8Array | undefined = start; next !== undefined;) {
       const digest: Bounds & Totals = this.file.digestAt(this.cf, next)
       const rest = { start: next, end: digest.end }
-      if (digest.rows === mismatched) yield damage(rest, "found by an earlier check")
+      if (digest.rows === mismatched) yield* this.mismatch(rest, "found by an earlier check")
       else if (isCounted(digest)) yield* this.withDigest(digest, rest)
       else yield* this.withoutDigest(rest)
       next = digest.end
@@ -97,7 +98,17 @@ export class VerifiedRows {
       // A failure after the last row concerns the next range, whose first row the scan has tried to read.
       const difference = differenceOf(digest, found)
       if (difference === undefined) return yield* isHeld ? this.pieces(held, rest) : this.withoutDigest(rest)
-      if (!(yield* this.mayRetry(failure, attempt))) return yield damage(rest, failure?.message ?? difference)
+      if (!(yield* this.mayRetry(failure, attempt))) return yield* this.mismatch(rest, failure?.message ?? difference)
+    }
+  }
+
+  private *mismatch(range: Bounds, cause: string): Generator<Piece> {
+    yield damage(range, cause)
+    try {
+      yield* this.withoutDigest(range)
+    } catch (failure) {
+      // The remaining rows cannot be read in order, and their range is reported already.
+      if (!isCorruptPage(failure)) throw failure
     }
   }
 
@@ -112,7 +123,8 @@ export class VerifiedRows {
           yield piece
         }
       } catch (cause) {
-        if (!isCorruptPage(cause)) throw cause
+        // Keys out of order show a misplaced page, whose rows have been yielded in place of others. That cannot be undone.
+        if (!isCorruptPage(cause) || !isUnreadablePage(cause)) throw cause
         if (next !== rest.start) attempt = 0
         if (next === undefined || (yield* this.mayRetry(cause, attempt))) continue
         const unreadable: Bounds = { start: next, end: yield* this.readableFrom({ start: next, end }) }
