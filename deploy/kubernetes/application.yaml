@@ -86,11 +86,12 @@ spec:
             - { name: http, containerPort: 3000 }
             - { name: scheduler, containerPort: 2379 }
             - { name: probes, containerPort: 2381 }
-          # The other probes begin when the application listens. `open` gives up by itself before this limit.
+          # The other probes begin when the application listens. `open` gives up by itself after two minutes, but
+          # not while it upgrades the files of an earlier release.
           startupProbe:
             tcpSocket: { port: http }
             periodSeconds: 2
-            failureThreshold: 150
+            failureThreshold: 43200
           readinessProbe:
             httpGet: { path: /ready, port: probes }
             periodSeconds: 2

@@ -35,6 +35,7 @@ import { status } from "./commands/status.ts"
 import { keepStore, label, removeStore, store, stores } from "./commands/stores.ts"
 import { token } from "./commands/token.ts"
 import { unsafe } from "./commands/unsafe.ts"
+import { upgrade } from "./commands/upgrade.ts"
 import { versions } from "./commands/versions.ts"
 import { connections } from "./connections.ts"
 import { root } from "./root.ts"
@@ -115,6 +116,7 @@ const groupsOf = (isAtPrompt: boolean) => {
         restore,
         withoutKeyspace(salvage),
         withoutKeyspace(convert),
+        withoutData(withoutKeyspace(upgrade)),
         compare,
         exportLines,
         importLines,

@@ -9,6 +9,7 @@ export {
 export { layerEmbedded, open, openStore } from "./clients/open.ts"
 export { checkMustExist } from "./directory/checkMustExist.ts"
 export { readDamageNotes } from "./directory/damageNote.ts"
+export type { UpgradeProgress } from "./directory/upgradeProgress.ts"
 export { LoadedMemoryEngine } from "./engines/builtIn.ts"
 export { type EngineChoice, engineOfDirectory, loadEngine } from "./engines/loadEngine.ts"
 export { CommitBarrier } from "./host/durable/CommitBarrier.ts"

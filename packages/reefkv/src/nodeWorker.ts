@@ -4,6 +4,7 @@
  */
 import { parentPort, workerData } from "node:worker_threads"
 import { codeOf, KvError, type KvErrorReason } from "@reefkv/database"
+import type { UpgradeProgress } from "@reefkv/embedded"
 import { withFinalAdvice } from "@reefkv/engine"
 import {
   BackupSecrets,
@@ -58,11 +59,17 @@ const run = Effect.fnUntraced(function* ({ backupSecrets, flags }: NodeStart) {
   send({ type: "configured", gracefulShutdownMs: values.server.gracefulShutdownTimeoutMs })
   const serve = Effect.fnUntraced(function* (watch: Watch) {
     const status = yield* makeNodeStatus(values)
+    let upgrade: UpgradeProgress | undefined
+    const onUpgrade = (progress: UpgradeProgress) =>
+      Effect.sync(() => {
+        upgrade = progress.percent === 100 ? undefined : progress
+        send({ type: "upgrades", ...progress })
+      })
     const explain = Effect.map(status, ({ waitsFor = "the node's store is starting" }) =>
-      send({ type: "waits", reason: waitsFor })
+      send({ type: "waits", reason: upgrade?.message ?? waitsFor })
     )
     const node = yield* Effect.raceFirst(
-      startNodeWith(values, dashboardFiles()),
+      startNodeWith(values, dashboardFiles(), undefined, onUpgrade),
       Effect.forever(Effect.delay(explain, explainEveryMs))
     )
     yield* watch

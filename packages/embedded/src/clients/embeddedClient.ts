@@ -15,13 +15,13 @@ import { Memory, shown } from "@reefkv/wire"
 import { Effect, References, type Scope } from "effect"
 import { checkMustExist } from "../directory/checkMustExist.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
+import { guestIds } from "../directory/guestFiles.ts"
 import { type EngineChoice, engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
 import { type BackupSlot, type HostOptions, openHost, type PeekedTime } from "../host/Host.ts"
 import { WriteGate } from "../host/WriteGate.ts"
 import { clientsOf, type StorePart } from "../inProcess/StorePart.ts"
 import { ownedAlone, useDirectory } from "../sharing/open/directories.ts"
 import { historyMsDefault } from "../sharing/owner/RememberedHistory.ts"
-import { guestIds } from "../sharing/protocol/files.ts"
 
 export interface EmbeddedOptions extends Partial<ClientOptions> {
   /** Default: `sqlite` if a directory is given, otherwise `memory`. */
@@ -86,18 +86,23 @@ export interface EmbeddedStore {
 
 type EmbeddedClient = Clients & { readonly embedded: EmbeddedStore }
 
-/** With `hasBackup`, the caller runs a backup whenever it owns the directory, so it never yields the directory. */
+export interface Caller extends Pick<HostOptions, "isTool" | "onUpgrade"> {
+  /** True if the caller runs a backup whenever it owns the directory, so that it never yields the directory. */
+  readonly hasBackup?: boolean
+}
+
 export const makeEmbeddedClient = (
   options: EmbeddedOptions,
-  { hasBackup = false } = {}
+  caller: Caller = {}
 ): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
   Effect.flatMap(planOfOption(options.memory, options.directory !== undefined), (plan) =>
-    Effect.provideService(openClient(options, options.historyMs, hasBackup), Memory, plan)
+    Effect.provideService(openClient(options, options.historyMs, caller), Memory, plan)
   )
 
 /**
  * Opens a client for a tool that inspects another program's directory. It deletes no old versions, and this unlimited
- * history is not saved as the directory's setting. By default, the engine is read from the directory.
+ * history is not saved as the directory's setting. By default, the engine is read from the directory. It does not
+ * upgrade a directory of an earlier release.
  */
 export const makeToolClient = (
   directory: string,
@@ -105,13 +110,14 @@ export const makeToolClient = (
 ): Effect.Effect<EmbeddedClient, KvError, Scope.Scope> =>
   Effect.flatMap(
     given === undefined ? engineOfDirectory(join(directory, "store")) : Effect.succeed(given),
-    (engine = "sqlite") => openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined)
+    (engine = "sqlite") =>
+      openClient({ directory, engine, historyMs: Number.POSITIVE_INFINITY }, undefined, { isTool: true })
   )
 
 const openClient = Effect.fnUntraced(function* (
   options: EmbeddedOptions,
   givenHistoryMs: number | undefined,
-  hasBackup = false
+  { hasBackup = false, ...caller }: Caller
 ): Effect.fn.Return<EmbeddedClient, KvError, Scope.Scope> {
   const { directory, historyMs = historyMsDefault } = options
   // Validate `historyMs` now, because GC runs in the background, where its errors are ignored.
@@ -126,6 +132,7 @@ const openClient = Effect.fnUntraced(function* (
   const onStoreWarning = guardedListener("onStoreWarning", options.onStoreWarning)
   let holds = 0
   const host: HostOptions = {
+    ...caller,
     engine,
     directory,
     gate: new WriteGate(),

@@ -20,7 +20,7 @@ import {
 } from "@reefkv/client"
 import { shownType } from "@reefkv/wire"
 import { Effect, Layer } from "effect"
-import { type EmbeddedOptions, type EmbeddedStore, makeEmbeddedClient } from "./embeddedClient.ts"
+import { type Caller, type EmbeddedOptions, type EmbeddedStore, makeEmbeddedClient } from "./embeddedClient.ts"
 
 const optionNames = namesOf<EmbeddedOptions>({
   directory: true,
@@ -51,7 +51,7 @@ export const open = async (
 /** Like `open`, but without a write queue. Used by a database, which orders the writes itself. */
 export const openStore = async (
   options: EmbeddedOptions,
-  { hasBackup = false } = {}
+  caller: Caller = {}
 ): Promise<Store & StoreClients & { readonly embedded: EmbeddedStore }> => {
   checkOptions("open", options, optionNames)
   if (options.directory !== undefined && typeof options.directory !== "string") {
@@ -60,7 +60,7 @@ export const openStore = async (
   // Make the path absolute now, because engines open more files later, when the program may have changed its working
   // directory.
   const absolute = options.directory ? { ...options, directory: resolve(options.directory) } : options
-  const { clients, close } = await openClients(makeEmbeddedClient(absolute, { hasBackup }))
+  const { clients, close } = await openClients(makeEmbeddedClient(absolute, caller))
   return { ...makeKv(clients, close), embedded: clients.embedded }
 }
 

@@ -25,9 +25,10 @@ import { Effect } from "effect"
 import { createTarget } from "../directory/createTarget.ts"
 import { nodeMark } from "../directory/engines.ts"
 import { changeFiles } from "../directory/fileErrors.ts"
+import { partFolders } from "../directory/partFolders.ts"
 import { type EngineChoice, loadEngine } from "../engines/loadEngine.ts"
 import { type Contents, type Counts, copyContents, findDifference, identOf, verifyContents } from "./contents.ts"
-import { isInside, otherFiles, type Part, partFolders, partsOf, readPart, realPath } from "./layout.ts"
+import { isInside, otherFiles, type Part, partsOf, readPart, realPath } from "./layout.ts"
 import { assuming, factoryOf, openContents, openSource, refusal, type SourcePart } from "./openParts.ts"
 import {
   clearTarget,

@@ -7,10 +7,11 @@
  *
  * An embedded database of the first release also has `transactions/scheduler` and `transactions/store`.
  */
-import { existsSync, lstatSync, readdirSync, realpathSync, statSync } from "node:fs"
+import { existsSync, lstatSync, realpathSync } from "node:fs"
 import { basename, dirname, join, sep } from "node:path"
 import { type ConversionMark, readMarkerFile } from "@reefkv/engine"
-import { namesInPart, nodeMark, PARTS, replacedFolder } from "../directory/engines.ts"
+import { namesInPart, nodeMark, replacedFolder } from "../directory/engines.ts"
+import { isFolder, isPartName, partFolders } from "../directory/partFolders.ts"
 import { hasStage } from "../directory/staging.ts"
 
 export interface Part {
@@ -24,15 +25,6 @@ export const realPath = (path: string): string =>
   existsSync(path) || dirname(path) === path ? realpathSync(path) : join(realPath(dirname(path)), basename(path))
 
 export const isInside = (path: string, directory: string): boolean => (path + sep).startsWith(realPath(directory) + sep)
-
-const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory()
-const isPartName = (name: string): boolean => /^(scheduler|store(-[1-9]\d*)?)$/.test(name)
-
-/** Lists the folders of the directory's parts, with the scheduler first. */
-export const partFolders = (directory: string): ReadonlyArray<string> =>
-  [...readdirSync(directory).filter(isPartName).sort(), ...PARTS.map((name) => join("transactions", name))].filter(
-    (name) => isFolder(join(directory, name))
-  )
 
 /** Reads a part's marker file. Returns undefined if the folder has none. */
 export const readPart = (directory: string, name: string): Part | undefined => {
@@ -85,7 +77,7 @@ const engineFile =
   /^((engine|format)(\.next)?(\.creating)?|data|raft|(data|raft|store)\.(db|journal\d|lock|owner|durable).*)$/
 /** Matches sockets, locks and other files that have a meaning only while the process that created them runs. */
 const processFile =
-  /^(\.socket(-\w{6})?|\.knock|\.node\.json|\.(node|restore)\.(lock|owner).*|guest-writes.*|guest-[\da-f-]{36}\..*)$/
+  /^(\.socket(-\w{6})?|\.knock|\.upgrading|\.node\.json|\.(node|restore)\.(lock|owner).*|guest-writes.*|guest-[\da-f-]{36}\..*)$/
 
 /**
  * Lists the files and folders that no engine has written, such as backup reports and an application's own files. A

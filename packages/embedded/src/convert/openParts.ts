@@ -18,9 +18,10 @@ import { lockForReading } from "@reefkv/engine-sqlite"
 import { peekSqlite, SqliteEngine } from "@reefkv/engine-sqlite/embedded"
 import { Context, Effect, Layer, type Scope } from "effect"
 import { changeFiles } from "../directory/fileErrors.ts"
+import { guestIds, guestLockPaths } from "../directory/guestFiles.ts"
+import { refuseOutdated } from "../directory/upgrade.ts"
 import { messageOf } from "../engines/customLayer.ts"
 import { engineOfDirectory, loadEngine } from "../engines/loadEngine.ts"
-import { guestIds, guestLockPaths } from "../sharing/protocol/files.ts"
 import type { Contents } from "./contents.ts"
 import { lacksLog, type Part } from "./layout.ts"
 
@@ -95,6 +96,7 @@ export const openSource = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<SourcePart>, KvError, Scope.Scope> {
   const isOnlyCopy = parts.some((part) => lacksLog(source, part))
   yield* refuseOtherUsers(source)
+  yield* Effect.mapError(refuseOutdated(source), explainIn(source))
   const opens = yield* Effect.forEach(
     parts,
     Effect.fnUntraced(function* (part) {

@@ -33,9 +33,12 @@ import type { BackupAnswer, BackupRequest } from "@reefkv/wire"
 import { metapb, pdpb, type StoreId } from "@reefkv/wire"
 import { Clock, Context, Effect, Layer, type Scope } from "effect"
 import { admit, type EmbeddedVersion } from "../directory/admit.ts"
-import { type EngineLayers, engineLayers, makeParts } from "../directory/engines.ts"
+import { type EngineLayers, engineLayers, makeParts, PARTS } from "../directory/engines.ts"
 import { cannotOpen } from "../directory/fileErrors.ts"
+import { isOutdated } from "../directory/isOutdated.ts"
 import { noticeDeletion } from "../directory/noticeDeletion.ts"
+import type { UpgradeProgress } from "../directory/upgradeProgress.ts"
+import { load } from "../engines/builtIn.ts"
 import { codeOfEngine, Damage, embeddedMessage } from "../inProcess/Damage.ts"
 import { makeInProcessPd } from "../inProcess/InProcessPd.ts"
 import { type InProcessStores, makeInProcessStores } from "../inProcess/InProcessStores.ts"
@@ -60,6 +63,10 @@ export interface HostOptions {
   readonly onClockWarning: (message: string) => void
   /** Takes a warning of the store. If it returns false, the warning is logged. */
   readonly takeWarning?: (message: string) => boolean
+  /** Called for the steps of an upgrade that are worth showing. By default they are logged. */
+  readonly onUpgrade?: ((progress: UpgradeProgress) => void) | undefined
+  /** A tool fails for a directory that needs an upgrade. */
+  readonly isTool?: boolean | undefined
   readonly gate: WriteGate
   readonly sharing?: Sharing
 }
@@ -156,7 +163,10 @@ const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   const { directory, engine } = options
   const engines = yield* engineLayers(engine, directory)
   const apiVersion = yield* admit(engines, directory)
-  if (directory !== undefined) yield* makeParts(directory, false)
+  if (directory !== undefined) {
+    yield* upgradeIfOutdated(directory, options)
+    yield* makeParts(directory, false)
+  }
   const schedulers: Array<SingleStoreScheduler> = []
   if (apiVersion === "V2" || directory === undefined) return [yield* start(engines, "V2", options, schedulers)]
   const second = { ...options, directory: join(directory, "transactions") }
@@ -164,6 +174,17 @@ const openParts = Effect.fnUntraced(function* (options: HostOptions) {
   yield* admit(secondEngines, second.directory)
   yield* makeParts(second.directory, true)
   return [yield* start(engines, "V1TTL", options, schedulers), yield* start(secondEngines, "V2", second, schedulers)]
+})
+
+const upgradeIfOutdated = Effect.fnUntraced(function* (directory: string, { isTool, onUpgrade }: HostOptions) {
+  const folders = ["", "transactions"].flatMap((inner) => PARTS.map((part) => join(directory, inner, part)))
+  if (!folders.some(isOutdated)) return
+  const { upgradeDirectory } = yield* load(() => import("../directory/upgrade.ts"))
+  const onProgress = (progress: UpgradeProgress) => {
+    if (!progress.isDue) return Effect.void
+    return onUpgrade === undefined ? Effect.logInfo(progress.message) : Effect.sync(() => onUpgrade(progress))
+  }
+  yield* upgradeDirectory(directory, { isTool, onProgress })
 })
 
 const kindOf = (engine: HostOptions["engine"]): string => (typeof engine === "string" ? engine : engine.kind)

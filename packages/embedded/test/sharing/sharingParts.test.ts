@@ -4,11 +4,11 @@ import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { composeTimestamp, kvrpcpb } from "@reefkv/wire"
+import { createGuestLock } from "../../src/directory/guestLock.ts"
 import { Outages, recoveryMs, withLongerLocks } from "../../src/host/Outages.ts"
 import { awaitGuestMsMax, GuestList } from "../../src/sharing/owner/GuestList.ts"
 import { RememberedHistory, rememberMs } from "../../src/sharing/owner/RememberedHistory.ts"
 import { WriteLog } from "../../src/sharing/owner/WriteLog.ts"
-import { createGuestLock } from "../../src/sharing/protocol/guestLock.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-sharing-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))

@@ -3,7 +3,8 @@
  * Its scheduler already has the records of a standalone scheduler, so ids and timestamps continue. Only the scheduler's
  * Raft log is missing. The store keeps its engine, and the scheduler stays on SQLite. The steps are:
  *
- * 1. Check the settings and the backup, and wait for the empty peers. This changes no data.
+ * 1. Check the settings and the backup, and wait for the empty peers. This changes no data. Upgrade the files of an
+ *    earlier release.
  * 2. If the directory is from the first release, join its two stores into one (joinParts.ts).
  * 3. Add the scheduler's Raft log.
  * 4. Start the node, which creates its scheduler group in one write.
@@ -30,6 +31,7 @@ import { Effect } from "effect"
 import { backupArchive, loadBackups } from "../backup/backupArchive.ts"
 import { securityLayer } from "../security/security.ts"
 import { loadEngine } from "../servers/engines.ts"
+import type { Upgrade } from "../servers/upgrade.ts"
 import { parseAddress } from "../settings/address.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { type NodeValues, nodeParts } from "./nodeParts.ts"
@@ -70,7 +72,8 @@ const prepareScheduler = Effect.fnUntraced(function* (directory: string) {
 const checkArchive = Effect.fnUntraced(function* (
   values: NodeValues,
   directory: string,
-  { isInHandovers }: { readonly isInHandovers: boolean }
+  { isInHandovers }: { readonly isInHandovers: boolean },
+  upgrade: Effect.Effect<void, Effect.Error<Upgrade> | ConfigProblems>
 ) {
   const archive = yield* backupArchive(values.backup)
   if (archive === undefined) {
@@ -79,6 +82,8 @@ const checkArchive = Effect.fnUntraced(function* (
       `backup.to: ${directory} has a backup with restoreIfEmpty or durable, so another database may have newer data. Give the node that archive. If the backup has ended, run \`reefkv ctl --data DIRECTORY backup ARCHIVE --forget\``
     )
   }
+  // The check runs the store, which needs today's format.
+  yield* upgrade
   const { checkPlainOpen, embeddedEndpoint, isNew } = yield* loadBackups
   const check = Effect.gen(function* () {
     const clients = yield* makeToolClient(directory, values.storage.engine)
@@ -96,7 +101,7 @@ const checkArchive = Effect.fnUntraced(function* (
  * Converts the node's directory if it holds an embedded database, and returns true. For any other directory it returns
  * false.
  */
-export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
+export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues, upgrade: Upgrade) {
   const directory = expandHome(values.node.dataDir)
   const converted = yield* Effect.try({
     try: () => conversionProblem(directory) ?? conversionProblem(join(directory, "store")),
@@ -129,7 +134,8 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
       `node.peers: ${directory} has an embedded database, which cannot join an existing cluster. To create a cluster with its data, list ${address} too; to join, use an empty directory`
     )
   }
-  yield* checkArchive(values, directory, found)
+  const securedUpgrade = Effect.provide(upgrade, securityLayer(values.security))
+  yield* checkArchive(values, directory, found, securedUpgrade)
   const seatAt = (at: string) => ({ name: at, address: at })
   const waiting = Effect.gen(function* () {
     for (const other of [store.server.addr, store.server.statusAddr]) {
@@ -139,6 +145,7 @@ export const adoptEmbedded = Effect.fnUntraced(function* (values: NodeValues) {
     yield* awaitEmptyPeers({ ...own, ...seats, clusterId: found.clusterId })
   })
   yield* Effect.provide(Effect.scoped(waiting), securityLayer(values.security))
+  yield* securedUpgrade
   yield* Effect.logInfo(`the embedded database in ${directory} becomes the first node`)
   if (found.apiVersion === "V1TTL") yield* joinParts(directory, values.storage.engine)
   yield* prepareScheduler(join(directory, "scheduler"))

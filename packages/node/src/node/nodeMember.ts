@@ -15,6 +15,7 @@ import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { loadEngine } from "../servers/engines.ts"
 import { memberProcess, parseClusterId, type SchedulerValues } from "../servers/schedulerProcess.ts"
 import type { StoreValues } from "../servers/storeProcess.ts"
+import type { Upgrade } from "../servers/upgrade.ts"
 import { parseAddress } from "../settings/address.ts"
 import { StartError } from "../settings/command.ts"
 import { prepareNodeFolder, schedulerEngineOf } from "./nodeFolder.ts"
@@ -60,7 +61,8 @@ const inspect = Effect.fnUntraced(function* (member: SchedulerValues, { server, 
 export const startNodeMember = Effect.fnUntraced(function* (
   { node, recovery }: NodeValues,
   parts: { readonly member: SchedulerValues; readonly store: StoreValues },
-  dashboardFiles: DashboardOptions["files"] | undefined
+  dashboardFiles: DashboardOptions["files"] | undefined,
+  upgrade: Upgrade
 ) {
   const folder = parts.member.storage.dataDir
   const all = yield* Scope.fork(yield* Effect.scope)
@@ -94,7 +96,8 @@ export const startNodeMember = Effect.fnUntraced(function* (
       member,
       dashboardFiles,
       { ...seating, storeClusterId, storeId: ident?.storeId, isRecovering },
-      node.dashboardNames
+      node.dashboardNames,
+      upgrade
     )
     const context = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, scope).pipe(
       Effect.tapError(() => (isNew ? deleteIfEmpty(folder) : Effect.void))

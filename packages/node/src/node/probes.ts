@@ -26,7 +26,16 @@ const stopsServing = ({ code, reason }: Effect.Success<ReturnType<typeof whyNotR
 
 export const openProbes = Effect.fnUntraced(function* (address: HostPort | undefined) {
   let isReady = false
-  if (address !== undefined) yield* serveProbes(address, () => isReady)
+  let upgradedPercent: number | undefined
+  if (address !== undefined)
+    yield* serveProbes(
+      address,
+      () => isReady,
+      () => upgradedPercent
+    )
+  const onUpgrade = (percent: number): void => {
+    upgradedPercent = percent === 100 ? undefined : percent
+  }
 
   /**
    * Keeps the readiness up to date until the scope closes, after which the node is not ready. `ports` are the addresses
@@ -65,5 +74,5 @@ export const openProbes = Effect.fnUntraced(function* (address: HostPort | undef
       )
     )
   })
-  return { follow }
+  return { follow, onUpgrade }
 })

@@ -8,6 +8,7 @@ import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { expandHome } from "@reefkv/base"
 import type { KvError } from "@reefkv/client"
 import { Router, validateStoreConfig } from "@reefkv/core"
+import type { UpgradeProgress } from "@reefkv/embedded"
 import { markAsNode, nodeMark } from "@reefkv/embedded/tools"
 import type { DashboardOptions } from "@reefkv/server"
 import { ConfigProblems, decodeConfig, nodeKeys, planOfMemory } from "@reefkv/server"
@@ -34,6 +35,7 @@ import { awaitOwnName } from "./ownName.ts"
 import { openProbes } from "./probes.ts"
 import { explainTombstone, untilNodeRemoved } from "./removedNode.ts"
 import { tenureOf } from "./tenure.ts"
+import { upgradeNode } from "./upgradeNode.ts"
 
 export interface NodeOptions {
   /** The node's data directory, which holds the folders `scheduler` and `store`. */
@@ -129,7 +131,8 @@ const inNoProcess = (_: FurtherStore) => Effect.die("a node without processes ha
 export const startNodeWith = Effect.fnUntraced(function* (
   values: NodeValues,
   dashboardFiles?: DashboardOptions["files"],
-  runStore: typeof runFurtherStore = inNoProcess
+  runStore: typeof runFurtherStore = inNoProcess,
+  onUpgrade: (progress: UpgradeProgress) => Effect.Effect<void> = () => Effect.void
 ): Effect.fn.Return<RunningNode, NodeError, Scope.Scope> {
   const directory = expandHome(values.node.dataDir)
   const entries = yield* entriesOf(directory)
@@ -149,13 +152,19 @@ export const startNodeWith = Effect.fnUntraced(function* (
   const outlasting = yield* Scope.fork(yield* Effect.scope)
   const probes = yield* openProbes(addresses.probe)
   yield* awaitOwnName(addresses)
+  const onStep = (progress: UpgradeProgress) => {
+    probes.onUpgrade(progress.percent)
+    return onUpgrade(progress)
+  }
+  // It runs only once, because the scheduler can open a new folder while the stores are running.
+  const upgrade = yield* Effect.cached(upgradeNode(directory, addresses, onStep))
   // Allow other files in a directory that already belongs to this database, because an application may keep its own
   // files there.
-  const isOwn = (yield* adoptEmbedded(values)) || entries.includes(nodeMark)
+  const isOwn = (yield* adoptEmbedded(values, upgrade)) || entries.includes(nodeMark)
   const parts = yield* nodeParts(values, isOwn ? [] : entries)
   const tenure = tenureOf(parts.address, parts.member.server.initialCluster, runStore === inNoProcess)
   const plan = planOfMemory(values.storage.memory, values.node.stores)
-  const member = yield* Effect.provideService(startNodeMember(values, parts, dashboardFiles), Memory, plan)
+  const member = yield* Effect.provideService(startNodeMember(values, parts, dashboardFiles, upgrade), Memory, plan)
   const removedWith = (storeId: number) => untilNodeRemoved(() => member.isRemovedWith(storeId), directory)
   // A store that has run before opens its ports at once, so that its status says what it waits for. A new store starts
   // only when a scheduler leads, so that it does not register with a cluster that refuses the node.

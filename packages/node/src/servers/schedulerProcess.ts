@@ -23,6 +23,7 @@ import { parseAddress } from "../settings/address.ts"
 import { parseInitialCluster } from "../settings/initialCluster.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { loadEngine } from "./engines.ts"
+import { type Upgrade, upgradeScheduler, upgradingFirst } from "./upgrade.ts"
 
 export type SchedulerValues = Values<typeof schedulerKeys>
 
@@ -68,7 +69,7 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
           dashboard: { connectKeys, files: dashboardFiles },
           startBackup
         },
-        engine,
+        upgradingFirst(engine, upgradeScheduler(files.directory)),
         files
       ).pipe(Layer.provide([servicesOf(values, true), gate]))
     })
@@ -76,13 +77,15 @@ export const schedulerProcess = (values: SchedulerValues, dashboardFiles?: Dashb
 
 /**
  * Like `schedulerProcess`, but for a member of a scheduler group, where `server.initial-cluster` is set. If `node` is
- * given, the addresses are used as they are, because the node has already validated them.
+ * given, the addresses are used as they are, because the node has already validated them. A node also gives the
+ * `upgrade` of its whole directory.
  */
 export const memberProcess = (
   values: SchedulerValues,
   dashboardFiles?: DashboardOptions["files"],
   node?: MemberServerOptions["node"],
-  publicNames?: DashboardOptions["publicNames"]
+  publicNames?: DashboardOptions["publicNames"],
+  upgrade?: Upgrade
 ) =>
   Layer.unwrap(
     Effect.gen(function* () {
@@ -117,7 +120,8 @@ export const memberProcess = (
       const { gate, startBackup } = yield* makeLeaderBackup(values.backup, seats.seat.name)
       const { leaderLease } = values.server
       const options = { host, port, ...seats, config: values.schedule, leaderLease, dashboard, peers, startBackup }
-      return Layer.provide(memberServerLayerInDirectory(options, engine, files), gate)
+      const upgrading = upgradingFirst(engine, upgrade ?? upgradeScheduler(files.directory))
+      return Layer.provide(memberServerLayerInDirectory(options, upgrading, files), gate)
     })
   ).pipe(Layer.provide(servicesOf(values)))
 

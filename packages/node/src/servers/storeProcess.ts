@@ -20,6 +20,7 @@ import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { loadEngine } from "./engines.ts"
+import { upgradeWithLog, upgradingFirst } from "./upgrade.ts"
 
 export type StoreValues = Values<typeof storeKeys>
 
@@ -70,8 +71,15 @@ export const storeProcess = (
       const { endpoint } = values.tracing
       const tracer = endpoint === "" ? undefined : yield* makeTracer(endpoint)
       const files = { directory: expandHome(storage.dataDir), cacheBytes: storage.cacheBytes }
+      let whyStarting: string | undefined
+      const upgrade = upgradeWithLog(files.directory, ({ message, percent }) =>
+        Effect.sync(() => {
+          whyStarting = percent === 100 ? undefined : message
+        })
+      )
       return storeServerLayerInDirectory(
         {
+          whyStarting: () => whyStarting,
           host,
           port,
           advertiseAddress: server.advertiseAddr === "" ? undefined : server.advertiseAddr,
@@ -87,7 +95,7 @@ export const storeProcess = (
           storage: { ttlCheckPollIntervalMs: storage.ttlCheckPollIntervalMs },
           store: values.raftstore
         },
-        engine,
+        upgradingFirst(engine, upgrade),
         files
       ).pipe(
         Layer.provide(GrpcSchedulerClient.layer({ endpoints: values.pd.endpoints })),

@@ -32,8 +32,8 @@ export interface ClusterOptions {
    */
   readonly insecure?: boolean
   /**
-   * How long `open` waits for the cluster to be ready, in milliseconds. The first start needs all `peers`. Default 2
-   * minutes.
+   * How long `open` waits for the cluster to be ready, in milliseconds. The first start needs all `peers`. An upgrade of
+   * the files does not count. Default 2 minutes.
    */
   readonly startTimeoutMs?: number
   /**

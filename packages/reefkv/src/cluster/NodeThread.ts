@@ -21,7 +21,7 @@ const programs = ["./nodeWorker.js", "../nodeWorker.ts"]
  * in a crash.
  */
 const stopMarginMs = 60_000
-export const timerMsMax = 2 ** 31 - 1
+const timerMsMax = 2 ** 31 - 1
 
 const findProgram = (): URL => {
   const base: unknown = import.meta.url
@@ -54,6 +54,8 @@ export class NodeThread {
   readonly ended: Promise<KvError | undefined>
   /** What the node's start is waiting for, as last reported. */
   waitsFor = "the node is starting"
+  /** The number of steps that the upgrade of the node's files has made. */
+  upgradeSteps = 0
   /** True if the thread has ended or is about to end. */
   isEnding = false
   private readonly worker: Worker
@@ -92,7 +94,11 @@ export class NodeThread {
       else if (message.type === "configured") this.gracefulShutdownMs = message.gracefulShutdownMs
       else if (message.type === "serves") serves.resolve(message.endpoints)
       else if (message.type === "replicated") replicated.resolve(message.lacks)
-      else if (message.type === "log") {
+      else if (message.type === "upgrades") {
+        this.upgradeSteps++
+        const event = { type: "upgrade-progress", message: message.message, percent: message.percent } as const
+        if (message.isDue) for (const { onEvent } of listeners) onEvent(event)
+      } else if (message.type === "log") {
         for (const { onEvent } of listeners) onEvent({ ...message, type: "node-log" })
       } else if (message.type === "credentials") {
         void answerFor(start, message.call).then(

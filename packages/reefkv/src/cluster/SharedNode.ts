@@ -24,6 +24,11 @@ export const replicasWaitMs = 60_000
  * new directory at that moment.
  */
 const claimAttemptsMax = 3
+/**
+ * After an owner of 0.14, a guest leaves the free node to the guests of 0.14 for this long, because they could not run it
+ * after the upgrade of its files. They hold no lock by which they could be recognised, but look every `lookEveryMs`.
+ */
+const deferMs = 1_000
 
 /**
  * The flags that all users of a node must agree on. `security.insecure` is left out, because it only permits the
@@ -48,6 +53,7 @@ export class SharedNode {
   private readonly directory: string
   private readonly identity: Pick<NodeRecord, "host" | "flags">
   private ownerWaitsFor = "its node is starting"
+  private ownerUpgradeSteps = 0
   private isStopped = false
   private wake: (() => void) | undefined
 
@@ -66,6 +72,10 @@ export class SharedNode {
   get waitsFor(): string {
     return this.thread?.waitsFor ?? `another process has this directory open, and ${this.ownerWaitsFor}`
   }
+  /** A number that changes while the node's files are being upgraded. */
+  get upgradeSteps(): number {
+    return this.thread?.upgradeSteps ?? this.ownerUpgradeSteps
+  }
   get isEnding(): boolean {
     return this.isStopped || this.thread?.isEnding === true
   }
@@ -80,6 +90,7 @@ export class SharedNode {
   private async run(): Promise<KvError | undefined> {
     const claimNode = await loadClaimNode(this.directory)
     let other: NodeRecord | undefined
+    let defers = false
     for (let failures = 0; !this.isStopped;) {
       let claim: NodeClaim | undefined
       try {
@@ -92,22 +103,29 @@ export class SharedNode {
         if (++failures === claimAttemptsMax) return this.own(undefined)
         continue
       }
-      if (claim !== undefined) return this.own(claim)
-      if (!this.hasServedAsGuest) other = this.follow(other)
+      if (claim !== undefined && !defers) return this.own(claim)
+      claim?.release(true)
+      const pauseMs = claim === undefined ? lookEveryMs : deferMs
+      if (claim !== undefined) defers = false
+      else {
+        // An owner removes its record before it releases the claim, so a missing record says nothing.
+        const record = readRecord(this.directory)
+        if (record !== undefined) defers = record.upgradeSteps === undefined
+        if (!this.hasServedAsGuest) other = this.follow(record, other)
+      }
       await new Promise<void>((resolve) => {
         this.wake = resolve
-        setTimeout(resolve, lookEveryMs).unref()
+        setTimeout(resolve, pauseMs).unref()
       })
     }
     return undefined
   }
 
   /**
-   * Reads the owner's record, and resolves `serves` once the owner is ready. A record is trusted only after two reads
+   * Takes the owner's record, and resolves `serves` once the owner is ready. A record is trusted only after two reads
    * agree, because a new owner replaces a killed owner's record only a moment after it takes the lock.
    */
-  private follow(before: NodeRecord | undefined): NodeRecord | undefined {
-    const record = readRecord(this.directory)
+  private follow(record: NodeRecord | undefined, before: NodeRecord | undefined): NodeRecord | undefined {
     if (record === undefined || record.flags !== before?.flags) return record
     const { flags, host } = this.identity
     if (record.host !== host) {
@@ -115,6 +133,7 @@ export class SharedNode {
       throw errorIn("open", problem, "unavailable", "in-use")
     }
     this.ownerWaitsFor = record.waitsFor
+    this.ownerUpgradeSteps = record.upgradeSteps ?? 0
     if (record.endpoints === undefined) return record
     // Only warn, because a deploy that changes the options starts the new process before it stops the old one.
     if (record.flags !== flags && !this.hasServedAsGuest) {
@@ -132,7 +151,12 @@ export class SharedNode {
     let published: string | undefined
     const timers: Array<ReturnType<typeof setTimeout>> = []
     const publish = (): void => {
-      const record = { ...this.identity, waitsFor: this.thread?.waitsFor ?? "", endpoints }
+      const record = {
+        ...this.identity,
+        waitsFor: this.thread?.waitsFor ?? "",
+        upgradeSteps: this.upgradeSteps,
+        endpoints
+      }
       if (published === JSON.stringify(record)) return
       published = JSON.stringify(record)
       try {

@@ -16,6 +16,8 @@ export interface NodeRecord {
   /** A hash of all flags. The flags themselves are not stored, because they may contain a private key. */
   readonly flags: string
   readonly waitsFor: string
+  /** See `NodeThread`. Release 0.14 does not write this field. */
+  readonly upgradeSteps?: number | undefined
   /** The addresses of the schedulers. Set once `open` can return. */
   readonly endpoints?: ReadonlyArray<string> | undefined
 }
@@ -40,9 +42,9 @@ const recordPath = (directory: string): string => join(directory, ".node.json")
 export const readRecord = (directory: string): NodeRecord | undefined => {
   try {
     const found: Partial<NodeRecord> | null = JSON.parse(readFileSync(recordPath(directory), "utf8"))
-    const { endpoints, flags, host, waitsFor } = found ?? {}
+    const { endpoints, flags, host, upgradeSteps, waitsFor } = found ?? {}
     if (typeof host !== "string" || typeof flags !== "string" || typeof waitsFor !== "string") return undefined
-    return { host, flags, waitsFor, endpoints: Array.isArray(endpoints) ? endpoints : undefined }
+    return { host, flags, waitsFor, upgradeSteps, endpoints: Array.isArray(endpoints) ? endpoints : undefined }
   } catch (error) {
     if (error instanceof SyntaxError || codeOf(error) === "ENOENT") return undefined
     throw error

@@ -1,6 +1,7 @@
 /** What the application's thread and the node's thread send to each other. */
 
 import type { KvErrorCode, KvErrorReason, S3Credentials } from "@reefkv/database"
+import type { UpgradeProgress } from "@reefkv/embedded"
 import type { ReplicationReport } from "@reefkv/node"
 import type { MemoryPlan } from "@reefkv/wire"
 import type { CheckedBackup } from "../backup/checkBackup.ts"
@@ -32,6 +33,8 @@ export type FromNode =
   | { readonly type: "configured"; readonly gracefulShutdownMs: number }
   /** The start now waits for something else, described by `reason`. */
   | { readonly type: "waits"; readonly reason: string }
+  /** A step of the upgrade of the node's files. */
+  | ({ readonly type: "upgrades" } & UpgradeProgress)
   /** The node runs, and its cluster has a scheduler and a store. */
   | { readonly type: "serves"; readonly endpoints: ReadonlyArray<string> }
   /**

@@ -16,5 +16,5 @@ export const openEmbeddedStore = (
       ...(hasListener && { onStoreWarning: (message: string) => onEvent({ type: "store-warning", message }) }),
       onClockWarning: (message) => onEvent({ type: "clock-set", message })
     },
-    { hasBackup }
+    { hasBackup, onUpgrade: ({ message, percent }) => onEvent({ type: "upgrade-progress", message, percent }) }
   )

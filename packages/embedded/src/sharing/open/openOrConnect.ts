@@ -3,6 +3,7 @@
 import { KvError, monotonicMs } from "@reefkv/client"
 import { Clock, Effect, Exit, Fiber, Random, Scope } from "effect"
 import { cannotOpen } from "../../directory/fileErrors.ts"
+import { lastUpgradeStep } from "../../directory/upgradeProgress.ts"
 import { type HostedPart, isLocked, openHost } from "../../host/Host.ts"
 import type { OwnerSession } from "../guest/connectToOwner.ts"
 import type { InFlight } from "../guest/InFlight.ts"
@@ -19,6 +20,7 @@ export type Access =
  * moment, and could block the other processes.
  */
 const retryMs = 15
+const upgradeCheckMs = 1_000
 
 /** Runs `attempt` in a scope that stays open only if it has a result. */
 const keptIfDefined = <A, E>(
@@ -51,9 +53,21 @@ const noAnswer = (directory: string, waitedMs: number): KvError =>
     message: `cannot open the store in ${directory}: another process has this directory open, and has not answered within ${waitedMs} ms. It is blocked or stopped, on another machine, or of an earlier version that does not share a directory; stop it first`
   })
 
+/** Waits for `waitMs`, and again as long as another process upgrades the directory. After an upgrade, it gets the full time. */
+const waitBesideUpgrade = Effect.fnUntraced(function* (directory: string, waitMs: number) {
+  let step = lastUpgradeStep(directory)
+  for (let leftMs = waitMs; leftMs > 0;) {
+    const pauseMs = Math.min(leftMs, upgradeCheckMs)
+    yield* Effect.sleep(pauseMs)
+    const before = step
+    step = lastUpgradeStep(directory)
+    leftMs = step === before ? leftMs - pauseMs : waitMs
+  }
+})
+
 /**
- * Opens the directory as its owner or as a guest. `waitMs` bounds the wait for another process, but not the recovery of
- * the store. While `defers` returns true, this process leaves a free directory to another process.
+ * Opens the directory as its owner or as a guest. `waitMs` bounds the wait for another process, but not the recovery or
+ * the upgrade of the store. While `defers` returns true, this process leaves a free directory to another process.
  */
 export const openOrConnect = Effect.fnUntraced(function* (
   options: DirectoryOptions,
@@ -70,7 +84,9 @@ export const openOrConnect = Effect.fnUntraced(function* (
   const { connectToOwner } = yield* Effect.promise(() => import("../guest/connectToOwner.ts"))
   const refuse = (why: string, cause?: unknown) =>
     cannotOpen(directory, `another process has this directory open, and ${why}`, cause)
-  const deadline = yield* Effect.forkChild(Effect.andThen(Effect.sleep(waitMs), noAnswer(directory, waitMs)))
+  const deadline = yield* Effect.forkChild(
+    Effect.andThen(waitBesideUpgrade(directory, waitMs), noAnswer(directory, waitMs))
+  )
   const inTime = <A, R>(effect: Effect.Effect<A, KvError, R>) => Effect.raceFirst(effect, Fiber.join(deadline))
   return yield* Effect.gen(function* () {
     for (;;) {

@@ -10,7 +10,7 @@
 import { rmSync } from "node:fs"
 import { writeWholeFile } from "@reefkv/base"
 import { Result } from "effect"
-import { historyPath, readText } from "../protocol/files.ts"
+import { historyPath, readText } from "../../directory/guestFiles.ts"
 
 export const historyMsDefault = 600_000
 export const rememberMs = 3_600_000

@@ -15,7 +15,7 @@
 import { closeSync, constants, renameSync, rmSync, writeFileSync } from "node:fs"
 import { createEmptyFile, openNoFollow } from "@reefkv/base"
 import { Result } from "effect"
-import { readText } from "../protocol/files.ts"
+import { readText } from "../../directory/guestFiles.ts"
 import type { WriteHeader, WriteOutcome } from "../protocol/messages.ts"
 
 /**

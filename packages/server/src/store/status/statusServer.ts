@@ -10,6 +10,7 @@ import { refusalOfCall } from "../../access/guardBindings.ts"
 import { PortAccess } from "../../access/PortAccess.ts"
 import { eventsRoute } from "../../events/eventsRoute.ts"
 import { PROMETHEUS_TYPE, prometheusText } from "../../monitoring/prometheus.ts"
+import { readiness } from "../../monitoring/readiness.ts"
 import { guardHttp } from "../../port/guardHttp.ts"
 import { type HttpHandler, type HttpRequest, type HttpResponse, json, makeHttpServer } from "../../port/HttpServer.ts"
 import { listen, type OnePort } from "../../port/OnePort.ts"
@@ -160,3 +161,11 @@ const progressJson = ({ matchIndex, nextIndex, peerId, state, storeId }: PeerPro
   next_index: nextIndex,
   state
 })
+
+/** Holds the status port of a store that cannot start yet, and answers that it is not ready. */
+export const serveUnready = (
+  address: { readonly host: string; readonly port: number },
+  advertisedHost: string,
+  reason: () => string
+): Effect.Effect<void, ListenError, Scope.Scope> =>
+  Effect.asVoid(makeStatusServer(address, () => Effect.sync(() => readiness([reason()])), advertisedHost))

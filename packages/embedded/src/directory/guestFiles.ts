@@ -12,6 +12,14 @@ export const guestLockPaths = (directory: string, id: string): ReadonlyArray<str
 
 export const isGuestId = (text: string): boolean => /^[\da-f-]{36}$/.test(text)
 
+/**
+ * A guest's id is a random UUID. Its version digit is 4 in release 0.14, and 8 from then on, so the name of a lock file
+ * tells whether that guest can open an upgraded directory.
+ */
+const versionAt = 14
+export const makeGuestId = (): string => [...crypto.randomUUID()].with(versionAt, "8").join("")
+export const isOfEarlierRelease = (id: string): boolean => id[versionAt] === "4"
+
 /** The ids of all guests that have a lock file, whether they are alive or not. */
 export const guestIds = (directory: string): ReadonlyArray<string> => {
   const ids = readdirSync(folderOf(directory)).map((name) => /^guest-(.*)\.(lock|alive)$/.exec(name)?.[1] ?? "")

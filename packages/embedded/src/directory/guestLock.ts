@@ -8,7 +8,7 @@ import { rmSync } from "node:fs"
 import { EngineError } from "@reefkv/engine"
 import { takeLock } from "@reefkv/engine-sqlite"
 import { Result } from "effect"
-import { guestLockPaths } from "./files.ts"
+import { guestLockPaths, makeGuestId } from "./guestFiles.ts"
 
 export interface GuestLock {
   readonly id: string
@@ -46,7 +46,7 @@ const takeGuestLock = (directory: string, id: string): GuestLock => {
 export const createGuestLock = (directory: string): GuestLock => {
   for (let attempt = 1; ; attempt++) {
     try {
-      return takeGuestLock(directory, crypto.randomUUID())
+      return takeGuestLock(directory, makeGuestId())
     } catch (error) {
       if (!isHeld(error) || attempt === attemptsMax) throw error
     }
