@@ -12,7 +12,7 @@ for (const scenario of [
   "sqlite/reused-journals",
   "rocksdb/tiny-limits",
   "sqlite/first-open",
-  ...ciOrHunt([], ["rocksdb/first-open", "control/sqlite-full"])
+  ...ciOrHunt([], ["rocksdb/first-open", "upgrade/killed", "upgrade/closed", "control/sqlite-full"])
 ]) {
   tracedTest(`${scenario} loses nothing in a power loss`, async () => {
     const { errors, states } = await play(scenario, /tiny|reused/.test(scenario) ? tinyOptions : options)

@@ -28,6 +28,7 @@ import { MemoryEngine } from "../../../packages/engine-memory/src/index.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { centurySeconds, rawPairs } from "../releases/sample.ts"
+import { upgraded } from "../releases/upgraded.ts"
 import { changeFile, salvage, scratch } from "../salvage/support.ts"
 import { convert, failingAt, logEngine, undo, withLogEngine, withStore } from "./support.ts"
 
@@ -134,7 +135,8 @@ test("an embedded database keeps versions, TTLs and other files", async () => {
 test("a killed database of the first release keeps both of its stores", async () => {
   using files = await unpack("306224a8/embedded-killed")
   const [source, target] = [join(files.directory, "store"), join(files.directory, "copy")]
-  await convert(source, target, "rocksdb")
+  await expect(convert(source, target, "rocksdb")).rejects.toThrow(`reefkv ctl upgrade ${source}`)
+  await convert(await upgraded(source), target, "rocksdb")
   // This creates the second store.
   const first = await open({ directory: target, engine: "rocksdb" })
   await first.transaction(async (tx) => void (await tx.put("k", "v")))
@@ -273,7 +275,7 @@ const forgetful = (hasRawFamilies: boolean) => ({
 
 test("an engine that loses rows or lacks the raw families is not used", async () => {
   using files = await unpack("384ad4f6/nodes-killed")
-  const [source, target] = [join(files.directory, "node-1"), join(files.directory, "copy")]
+  const [source, target] = [await upgraded(join(files.directory, "node-1")), join(files.directory, "copy")]
   await expect(convert(source, target, forgetful(true))).rejects.toThrow("differs from the source")
   await expect(salvage(target, `${target}-saved`)).rejects.toThrow("has not finished")
   const store = join(files.directory, "lone")

@@ -43,7 +43,7 @@ test("the application is not process 1, which ignores a SIGTERM that comes befor
 })
 
 describe.each([...manifestNames])("%s.yaml", (name) => {
-  const { headless, objects, services, set } = readManifest(name)
+  const { container, headless, objects, services, set } = readManifest(name)
 
   test("is valid by the schema, and has no unknown field", () => {
     expect(objects.flatMap((object) => problemOf(object) ?? unknownFields(object))).toEqual([])
@@ -57,6 +57,17 @@ describe.each([...manifestNames])("%s.yaml", (name) => {
     expect(objects.find(({ kind }) => kind === "PodDisruptionBudget")).toMatchObject({
       spec: { maxUnavailable: 1, selector: { matchLabels: labels } }
     })
+  })
+
+  // releases/upgradeNode.system.test.ts asks the other probes during an upgrade.
+  test("has no startup probe that gives up during the upgrade of a full volume", () => {
+    const { failureThreshold, periodSeconds } = container.startupProbe ?? {
+      failureThreshold: Infinity,
+      periodSeconds: 1
+    }
+    const gigabytes = Number.parseInt(set.spec.volumeClaimTemplates[0].spec.resources.requests.storage, 10)
+    const slowSecondsPerGigabyte = 1_000
+    expect(failureThreshold * periodSeconds).toBeGreaterThan(gigabytes * slowSecondsPerGigabyte)
   })
 
   test("is bound to that budget by the policy, and has no cluster-wide object itself", () => {

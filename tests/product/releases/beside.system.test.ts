@@ -22,7 +22,7 @@ const codeOf = async (name: string) =>
   name === "today" ? today : import(join(await checkoutOf(commit), "packages/reefkv/src/index.ts"))
 
 /** The next `open` of a directory then becomes a guest, as it would in another process. */
-const forgetOpenDirectories = () => globalThis[Symbol.for("reefkv/directories/2")].clear()
+const forgetOpenDirectories = () => globalThis[Symbol.for("reefkv/directories/2")]?.clear()
 
 const until = async (isReached: () => unknown) => {
   while (!(await isReached())) await Bun.sleep(10)
@@ -166,7 +166,7 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
   )
 
   test(
-    "each release continues a backfill at the other's position",
+    "today's code continues a backfill at the position of the release",
     async () => {
       using folder = newFolder()
       const rows = 1_000
@@ -188,11 +188,12 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
         return visited[0]
       }
       {
-        await using db = await today.open(folder.path)
-        await db.in(events(today)).load(Array.from({ length: rows }, (_, n) => [n, { n }]))
+        const released = await codeOf(version)
+        await using db = await released.open(folder.path)
+        await db.in(events(released)).load(Array.from({ length: rows }, (_, n) => [n, { n }]))
       }
-      await takeTurn("today", -1, 400)
-      const resumedAt = await takeTurn(version, -2, 800)
+      await takeTurn(version, -1, 400)
+      const resumedAt = await takeTurn("today", -2, 800)
       expect(resumedAt).toBeGreaterThan(0)
       expect(await takeTurn("today", -3)).toBeGreaterThan(resumedAt)
 
@@ -225,18 +226,22 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
   )
 
   test(
-    "an owner without the option backup yields to a guest of the release that has it",
+    "a guest of the release takes its directory over, and only the last process upgrades it",
     async () => {
       using folder = newFolder()
-      const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
-      await using owner = await today.open(directory, quiet)
-      forgetOpenDirectories()
-      const db = await (await codeOf(version)).open(directory, { backup: { to }, ...quiet })
-      await owner.add(["visits"], 7n)
-      await db.close()
-      await using copy = await today.open()
-      await copy.restore(to)
-      expect([await copy.add(["visits"], 1n), await owner.add(["visits"], 1n)]).toEqual([8n, 8n])
+      const [released, events] = [await codeOf(version), []]
+      const openAlone = (code) => {
+        forgetOpenDirectories()
+        return code.open(folder.path, { timeoutMs, onEvent: ({ type }) => events.push(type) })
+      }
+      const [owner, db] = [await openAlone(released), await openAlone(today)]
+      await using _ = db
+      const guest = await openAlone(released)
+      await owner.close()
+      expect([await db.add(["visits"], 1n), await guest.add(["visits"], 1n), events]).toEqual([1n, 2n, []])
+      await guest.close()
+      expect(await db.add(["visits"], 1n)).toBe(3n)
+      expect(new Set(events)).toEqual(new Set(["upgrade-progress"]))
     },
     timeoutMs
   )

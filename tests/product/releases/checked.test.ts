@@ -8,10 +8,12 @@ import { Effect } from "effect"
 import { archivesOf, pairsIn, unpack } from "./archives.ts"
 import { checkedFamilies, savedPosition } from "./checkedSample.ts"
 import { rawPairs } from "./sample.ts"
+import { upgraded } from "./upgraded.ts"
 
 describe.each(archivesOf("checked"))("%s", (archive) => {
   test("the check of digests resumes at the saved position", async () => {
     using files = await unpack(archive)
+    await upgraded(files.directory)
     const first = await Effect.gen(function* () {
       const { engine } = yield* makeSqliteStore({ directory: join(files.directory, "store") })
       const check = yield* resumedCheck(engine, checkedFamilies)

@@ -64,7 +64,13 @@ test.skipIf(!hasCommit(commit))(
       await copy.restore(to)
       expect(await copy.total(["visits"])).toBe(1n)
     }
-    expect(await visit(start(released, "db"))).toBe(2n)
+    // The way back: the release cannot open the directory, so it restores the archive into a new one.
+    await expect(start(released, "db")).rejects.toThrow("use the newer program")
+    {
+      await using back = await released.open(programs.at("back"))
+      await back.restore(to)
+    }
+    expect(await visit(start(released, "back"))).toBe(2n)
 
     const refusal = await start(current, "new", { durable: true }).catch((error) => error)
     expect(refusal).toMatchObject({ reason: "refused", code: "archive-in-use" })

@@ -8,6 +8,7 @@ import { convert, undo } from "../convert/support.ts"
 import { archivesOf, isOfNewestOr, pairsIn, unpack } from "./archives.ts"
 import { clicks, unorderedQueue } from "./convertedSample.ts"
 import { rawPairs } from "./sample.ts"
+import { upgraded } from "./upgraded.ts"
 
 const expectSample = async (directory: string, engine: string) => {
   await using db = await reefkv.open(directory, { engine })
@@ -45,7 +46,8 @@ describe.each(sampleOf(archivesOf("converted"), (archive) => isOfNewestOr(archiv
 
   test("a conversion can be undone", async () => {
     using files = await conversion("finished")
-    await undo(files.source, files.target)
+    await expect(undo(files.source, files.target)).rejects.toThrow("reefkv ctl upgrade")
+    await undo(await upgraded(files.source), await upgraded(files.target))
     await expectRefused(files.target, "is unfinished")
     await expectSample(files.source, "sqlite")
   })
@@ -59,7 +61,7 @@ describe.each(sampleOf(archivesOf("converted"), (archive) => isOfNewestOr(archiv
   test("a conversion that stopped after the source was retired can be finished", async () => {
     using files = await conversion("retired")
     await expectRefused(files.target, "is unfinished")
-    await convert(files.source, files.target, "sqlite")
+    await convert(await upgraded(files.source), await upgraded(files.target), "sqlite")
     await expectRefused(files.source, "is retired")
     await expectSample(files.target, "sqlite")
   })

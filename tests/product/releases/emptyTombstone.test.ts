@@ -8,6 +8,7 @@ import { Rows } from "../../../packages/engine-rocksdb/src/Rows.ts"
 import { readTombstones } from "../../../packages/engine-rocksdb/src/tombstoneRecords.ts"
 import { archivesOf, unpack } from "./archives.ts"
 import { keyOf, pageRows, pages } from "./emptyTombstoneSample.ts"
+import { upgraded } from "./upgraded.ts"
 
 const allKeys = Array.from({ length: pages * pageRows }, (_, n) => keyOf(n))
 const countIn = ({ latest }): number => latest.getMany("default", allKeys).filter(Boolean).length
@@ -16,7 +17,7 @@ test.each(archivesOf("empty-tombstone"))(
   "%s opens, its sweep ends, and its returned rows can be deleted",
   async (archive) => {
     using files = await unpack(archive)
-    const directory = join(files.directory, "store")
+    const directory = await upgraded(join(files.directory, "store"))
     const inLife = (use) =>
       Effect.runPromise(Effect.scoped(Effect.flatMap(makeRocksdbEngine({ directory }), Effect.fnUntraced(use))))
     const binding = await Effect.runPromise(loadBinding())

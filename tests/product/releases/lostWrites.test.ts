@@ -1,4 +1,4 @@
-/** Today's engine uses the digests and journal marks that a release has stored. make.ts wrote the files. */
+/** The upgrade uses the digests and journal marks that a release has stored. make.ts wrote the files. */
 import { expect, test } from "bun:test"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
@@ -20,7 +20,6 @@ test.each([
   expect(await mismatchesIn(join(files.directory, store))).toEqual([])
 })
 
-// Digests that were computed again at the first open would miss this loss.
 test.each(ending("closed"))("the digests of %s show a row that was lost before the upgrade", async (archive) => {
   using files = await unpack(archive)
   const store = join(files.directory, "store/store")

@@ -1,9 +1,9 @@
-/** The upgrade of a running cluster from the previous release, and the way back. See runningCluster.ts. */
-import { test } from "bun:test"
-import { mkdirSync, renameSync } from "node:fs"
+/** The upgrade of a running cluster from the previous release, and the way back by a replaced node. See runningCluster.ts. */
+import { expect, test } from "bun:test"
+import { mkdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { awaitCondition } from "@reefkv/node/testing"
-import { ciOrHunt, huntTest } from "../../../scripts/sample.ts"
+import { awaitCondition, directoryBytes } from "@reefkv/node/testing"
+import { huntTest } from "../../../scripts/sample.ts"
 import { previousRelease } from "./checkout.ts"
 import { ctl } from "./releasedCluster.ts"
 import { cannotRun, machines, startRelease, waitMs } from "./runningCluster.ts"
@@ -26,10 +26,10 @@ const replaceNodes = async (cluster, some: ReadonlyArray<number>, startNext) => 
 }
 
 test.skipIf(cannotRun)(
-  `no request fails while a cluster of ${version} becomes three nodes, and nodes go back and forth`,
+  `no request fails while a cluster of ${version} becomes three nodes`,
   async () => {
     await using cluster = await startRelease()
-    const { folder, serves, start, startOld, stop, untilWell } = cluster
+    const { folder, serves, start, stop, untilWell } = cluster
     await cluster.begin()
     for (const machine of [3, 2, 1]) {
       const data = folder(`node-${machine}`)
@@ -42,38 +42,44 @@ test.skipIf(cannotRun)(
       await untilWell()
     }
     await cluster.untilThreeVote()
-    for (const startNext of [startOld, start]) await replaceNodes(cluster, ciOrHunt([1], [1, 2]), startNext)
     await cluster.end()
   },
   timeoutMs
 )
 
 huntTest.skipIf(cannotRun)(
-  `no request fails while three nodes of ${version} are upgraded and rolled back`,
+  `no request fails while three nodes of ${version} are upgraded, and one goes back first`,
   async () => {
     await using cluster = await startRelease()
     await cluster.begin("node")
-    for (const startNext of [cluster.start, cluster.startOld]) await replaceNodes(cluster, machines, startNext)
+    await replaceNodes(cluster, [3], cluster.start)
+    const directory = cluster.folder("node-3")
+    await cluster.stop("node 3")
+    const before = directoryBytes(directory)
+    expect((await cluster.startOld("node", 3).awaitEnd()).stderr).toContain("use the newer program")
+    expect(directoryBytes(directory)).toEqual(before)
+    rmSync(directory, { recursive: true })
+    await cluster.serves(cluster.startOld("node", 3))
+    await cluster.untilWell()
+    await replaceNodes(cluster, machines, cluster.start)
     await cluster.end()
   },
   timeoutMs
 )
 
 huntTest.skipIf(cannotRun)(
-  `no request fails while a scheduler and three stores of ${version} are upgraded and rolled back`,
+  `no request fails while a scheduler and three stores of ${version} are upgraded`,
   async () => {
     await using cluster = await startRelease()
-    const { serves, start, startOld, stop, untilWell } = cluster
-    const replace = async (app: string, machine: number, startNext: typeof start) => {
+    const { serves, start, stop, untilWell } = cluster
+    const replace = async (app: string, machine: number) => {
       await stop(`${app} ${machine}`)
-      await serves(startNext(app, machine))
+      await serves(start(app, machine))
       await untilWell()
     }
     await cluster.begin()
-    await replace("scheduler", 1, start)
-    for (const machine of machines) await replace("store", machine, start)
-    for (const machine of machines) await replace("store", machine, startOld)
-    await replace("scheduler", 1, startOld)
+    await replace("scheduler", 1)
+    for (const machine of machines) await replace("store", machine)
     await cluster.stopWriters()
     await cluster.expectAllWrites([1])
   },

@@ -1,4 +1,4 @@
-/** Programs with an embedded database are upgraded from the previous release and rolled back, while they write. */
+/** Programs with an embedded database are upgraded from the previous release, while they write. Only an archive leads back. */
 import { describe, expect, test } from "bun:test"
 import { cpSync, mkdtempDisposableSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -66,14 +66,15 @@ describe.skipIf(!hasCommit(previousRelease.commit))(`from ${previousRelease.vers
         cpSync(join(files.directory, "store"), join(writers.folder, "shared"), { recursive: true })
       }
       const running = [await writers.start(previous, "shared"), await writers.start(previous, "shared")]
-      // The oldest process is the owner. So each version is the other's guest, and takes the directory over from the other.
-      for (const checkout of [today, today, previous, previous]) {
+      // The oldest process is the owner. The first process of today is stopped before the last of the release.
+      for (const checkout of [today, previous, today, today]) {
         await Promise.all(running.map(writesGoOn))
         await stop(running.shift())
         running.push(await writers.start(checkout, "shared"))
       }
       await Promise.all(running.map(writesGoOn))
       for (const writer of running) await stop(writer)
+      expect(printed("event", writers.all[2])).not.toContain("upgrade-progress")
       expect(printed("failed", ...writers.all)).toEqual([])
       await using db = await reefkv.open(join(writers.folder, "shared"))
       await expectExactly(db, printed("wrote", ...writers.all))

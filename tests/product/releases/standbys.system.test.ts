@@ -44,8 +44,8 @@ test.skipIf(!hasCommit(commit)).concurrent.each(cases)(
     isClosing = true
     await old.close()
     expect(await waiting).toEqual([BigInt(count + 2), true])
-    // The directory of a standby also opens in the other release.
-    await (await start(ofNew, "standby")).close()
+    // The directory of a standby also opens in today's release. The previous one needs a new directory.
+    await (await start(released, "standby")).close()
     await using back = await start(ofOld, "standby")
     await visit(next)
     await next.close()

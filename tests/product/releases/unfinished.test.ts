@@ -13,6 +13,7 @@ import { useVirtualTime } from "../virtualTime.ts"
 import { archivesOf, isFrom, unpack } from "./archives.ts"
 import { openSample } from "./openSample.ts"
 import { indexedNames, members, slidePositions, splitParent, unfinishedDefinitions } from "./unfinishedSample.ts"
+import { upgraded } from "./upgraded.ts"
 
 useVirtualTime()
 
@@ -74,6 +75,7 @@ describe.each(archivesOf("unfinished"))("%s", (archive) => {
 
   test("the scheduler knows the parent of a region that has not reported", async () => {
     using files = await unpack(archive)
+    await upgraded(join(files.directory, "scheduler"))
     const cluster = new Cluster()
     await Effect.gen(function* () {
       const { engine } = yield* makeSqliteStore({ directory: join(files.directory, "scheduler") })

@@ -5,12 +5,14 @@ import { embedded, shrinking } from "./embedded.ts"
 import type { Scenario, Scenarios } from "./Scenario.ts"
 import { salvaged } from "./salvaged.ts"
 import { tinyLimits } from "./tinyLimits.ts"
+import { upgrades } from "./upgrades.ts"
 
 const groups: Readonly<Record<string, Scenarios>> = {
   control: controls,
   sqlite: { ...embedded("sqlite"), ...cluster("sqlite"), ...tinyLimits("sqlite") },
   rocksdb: { ...embedded("rocksdb"), ...cluster("rocksdb"), ...tinyLimits("rocksdb") },
   shrink: shrinking,
+  upgrade: upgrades,
   backup: backups,
   salvage: salvaged
 }

@@ -1,0 +1,67 @@
+/** Who upgrades a directory, who does not, and who waits for it. */
+import { expect, test } from "bun:test"
+import { join } from "node:path"
+import { upgradeDirectory } from "@reefkv/embedded/tools"
+import { directoryBytes } from "@reefkv/node/testing"
+import { Effect } from "effect"
+import { awaitCluster } from "../../../packages/reefkv/src/cluster/openNode.ts"
+import * as reefkv from "../../../packages/reefkv/src/index.ts"
+import { ctlAt } from "../queueCommands.ts"
+import { pause, useVirtualTime } from "../virtualTime.ts"
+import { pairsIn, unpack } from "./archives.ts"
+import { rawPairs } from "./sample.ts"
+
+useVirtualTime()
+
+const archive = "d6b86d60/embedded-killed"
+const ctl = (...args: Array<string>) => ctlAt("127.0.0.1:24999", ...args).then(String, String)
+
+test("a program upgrades its directory once, and reports that", async () => {
+  using files = await unpack(archive)
+  const percents: Array<number> = []
+  for (const _ of [1, 2]) {
+    const db = await reefkv.open(join(files.directory, "store"), { onEvent: ({ percent }) => percents.push(percent) })
+    await db.close()
+  }
+  expect([percents[0], percents.indexOf(100)]).toEqual([0, percents.length - 1])
+})
+
+test("a tool changes no byte, and names the command that upgrades", async () => {
+  using files = await unpack(archive)
+  const directory = join(files.directory, "store")
+  const before = directoryBytes(directory)
+  expect(await ctl("--data", directory, "collections")).toContain(`reefkv ctl upgrade ${directory}`)
+  expect(directoryBytes(directory)).toEqual(before)
+  expect(await ctl("upgrade", directory)).toContain("is upgraded")
+  expect(await ctl("upgrade", directory)).toContain("needs no upgrade")
+  expect(await ctl("--data", directory, "get", "raw/007")).toContain("value 007")
+  expect(await ctl("upgrade", join(files.directory, "absent"))).toContain("is not a data directory")
+})
+
+test("an open outwaits its timeout while another process upgrades the directory", async () => {
+  using files = await unpack(archive)
+  const directory = join(files.directory, "store")
+  const started = Promise.withResolvers<void>()
+  let steps = 0
+  const onProgress = () => {
+    started.resolve()
+    return Effect.sleep(steps++ < 8 ? 1_000 : 0)
+  }
+  const upgrading = Effect.runPromise(upgradeDirectory(directory, { onProgress }))
+  await started.promise
+  await using db = await reefkv.open(directory, { timeoutMs: 3_000 })
+  expect([await upgrading, await pairsIn(db.raw)]).toEqual([true, rawPairs])
+})
+
+test("startTimeoutMs begins when the upgrade makes no more progress", async () => {
+  const never = new Promise(() => {})
+  const node = { upgradeSteps: 0, waitsFor: "upgrading", serves: never, ended: never }
+  let failure: unknown
+  awaitCluster(node, 5_000, () => {}).catch((error) => {
+    failure = error
+  })
+  for (; node.upgradeSteps < 10; node.upgradeSteps++) await pause(3_000)
+  expect(failure).toBeUndefined()
+  await pause(7_000)
+  expect(String(failure)).toContain("timed out")
+})
