@@ -156,12 +156,6 @@ export class TreeReader implements FileView {
     return new LiveCounter((parent, row) => this.child("write", parent, row), options, overlay).run(this.root("write"))
   }
 
-  /** The last key of a family, also if it is in a damaged range. */
-  lastKey(cf: ColumnFamily): Uint8Array | undefined {
-    const { keys } = this.currentRoots().totals(cf)
-    return keys === 0 ? undefined : this.keyAt(cf, "keys", keys - 1)
-  }
-
   /**
    * The rows of a range, and the bytes of their keys and values. It reads only the leaves at both ends. It does not
    * throw for a bad block, and counts all or none of its rows.
@@ -174,14 +168,9 @@ export class TreeReader implements FileView {
 
   /** Returns the key of the range's `count`-th row, or undefined if the range has fewer rows. */
   skip(cf: ColumnFamily, range: KeyRange, count: number): Skipped | undefined {
-    const last = count < 1 ? undefined : this.keyAfter(cf, range, "keys", count - 1)
-    return last && { last, keys: count }
-  }
-
-  /** Returns the key of the row that follows the first `amount` rows or bytes of the range, if the range has more. */
-  keyAfter(cf: ColumnFamily, range: KeyRange, unit: keyof Totals, amount: number): Uint8Array | undefined {
-    const key = this.keyAt(cf, unit, this.totalsBelow(cf, range.start)[unit] + amount)
-    return key !== undefined && !isBelow(key, range.start) && isBelow(key, endOf(range)) ? key : undefined
+    const last = count < 1 ? undefined : this.keyAt(cf, this.totalsBelow(cf, range.start).keys + count - 1)
+    const isInside = last !== undefined && !isBelow(last, range.start) && isBelow(last, endOf(range))
+    return isInside ? { last, keys: count } : undefined
   }
 
   /** Returns undefined for an empty family. */
@@ -433,12 +422,12 @@ export class TreeReader implements FileView {
     return totals
   }
 
-  /** The key of the row that follows the first `amount` rows or bytes of the family. */
-  private keyAt(cf: ColumnFamily, unit: keyof Totals, amount: number): Uint8Array | undefined {
-    let left = amount
+  /** The key of the row that follows the first `rows` rows of the family. */
+  private keyAt(cf: ColumnFamily, rows: number): Uint8Array | undefined {
+    let left = rows
     for (let block = this.root(cf); block !== undefined;) {
       let row = 0
-      for (; row < block.count && left >= amountOf(block, row, unit); row++) left -= amountOf(block, row, unit)
+      for (; row < block.count && left >= amountOf(block, row, "keys"); row++) left -= amountOf(block, row, "keys")
       if (row === block.count) return undefined
       if (block.level === 0) return block.key(row)
       const parent: Block = block

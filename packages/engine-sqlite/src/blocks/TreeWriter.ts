@@ -5,18 +5,19 @@
  *
  * Each call leaves complete trees and their roots in the table, so the caller may commit after any call, and continue
  * with another writer. A load is a series of calls with ascending puts, of a few hundred KiB each. It writes full
- * blocks, and `TreeReader.lastKey` tells where to resume. If a call throws, the caller must roll back.
+ * blocks. If a call throws, the caller must roll back.
  *
  * The bounds of a block change only when it is rewritten. So damage never spreads to the keys of a neighbour.
  *
  * A block that does not match its reference becomes a damaged range (Block.ts) when a write falls into it. The write is
  * kept, and the block's row stays for a salvage. A page that SQLite cannot read is different: the failure may be
  * transient, and SQLite refuses all further writes in that transaction. The call throws, and the caller tries again
- * with the same writer, which after `failuresMax` failures touches only the rows that it must change.
+ * with the same writer, which after `failuresMax` failures touches only the rows that it must change. An unreadable
+ * block is never given up, so a change that needs some of its rows keeps failing (space/Rebuild.ts).
  */
 import { crc32 } from "@reefkv/base/checksum"
 import { type ColumnFamily, equalBytes, versionBytes, type WriteOp } from "@reefkv/engine"
-import { isUnreadablePage, wrongContent } from "../file/corruption.ts"
+import { isUnreadablePage } from "../file/corruption.ts"
 import {
   type Block,
   type Bound,
@@ -85,14 +86,8 @@ const failuresMax = 2
 const valueBytesPerRow = 32 * 1024
 
 export class TreeWriter {
-  /**
-   * If true, a write into a block that was unreadable at its last attempt makes that block a damaged range, instead of
-   * failing again. That loses its rows even if the failure was transient, so set it only if they can be restored.
-   */
-  givesUpUnreadable = false
   private readonly table: BlockTable
   private readonly builders: Array<BlockBuilder> = []
-  private readonly unreadable = new Set<number>()
   private failures = 0
   private roots = new Roots()
   private found: Array<Finding> = []
@@ -273,16 +268,11 @@ export class TreeWriter {
   }
 
   private read(parent: DataView, at: number, start: Uint8Array, end: Bound): Block | Finding {
-    const id = get48(parent, at + idAt)
     try {
-      if (this.givesUpUnreadable && this.unreadable.has(id)) throw wrongContent(`block ${id} cannot be read`)
-      const block = readBlock(this.table, parent, at)
-      this.unreadable.delete(id)
-      return block
+      return readBlock(this.table, parent, at)
     } catch (cause) {
-      if (!isUnreadablePage(cause)) return findingOfError({ cf: this.cf, start, end }, cause)
-      this.unreadable.add(id)
-      throw cause
+      if (isUnreadablePage(cause)) throw cause
+      return findingOfError({ cf: this.cf, start, end }, cause)
     }
   }
 

@@ -154,8 +154,6 @@ test("an unreadable leaf is not given up for a write, but a range delete passes 
   expect(Roots.parse(table.roots).hasLeaks).toBe(true)
   expect(scanOf(readerOf(table), cf, { end: bytes("k195") })).toEqual(trees.between("", "k195"))
   fails([trees.put("k210", "new")])
-  writer.givesUpUnreadable = true
-  expect(trees.write([trees.put("k210", "new")])).toHaveLength(1)
 })
 
 test("a scan does not reach damage that a memtable has deleted", () => {

@@ -70,7 +70,6 @@ test.each(seedRange(12, { fixed: 3 }))("random writes and reads equal those of a
     expect(scanOf(reader, "default", { ...range, limit, reverse: true })).toEqual(rows.toReversed().slice(0, limit))
     expect(reader.totals("default", range)).toEqual({ keys: rows.length, bytes: sizeOf(rows) })
     expect(reader.skip("default", range, limit)?.last).toEqual(rows[limit - 1] && bytes(rows[limit - 1]![0]))
-    expect(reader.lastKey("default")).toEqual(all.at(-1) && bytes(all.at(-1)![0]))
   }
   trees.expectNoLeaks()
   expect(findingsIn(trees.table, "default")).toEqual([])
