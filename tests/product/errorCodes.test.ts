@@ -1,5 +1,4 @@
 /** The codes of errors, as a program receives them. Those that need a cluster or a node are tested with these. */
-import { Database as SqliteFile } from "bun:sqlite"
 import { afterAll, describe, expect, test } from "bun:test"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -7,6 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Worker } from "node:worker_threads"
 import { open as openBytes } from "@reefkv/embedded"
+import { damageLeaf, loseValues, storedRows } from "../../packages/engine-sqlite/src/testingBlocks.ts"
 import { collection, KvError, open, unchecked } from "../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-codes-"))
@@ -82,13 +82,14 @@ describe.each(["owner", "guest"])("the %s of a directory", (role) => {
     }
   })
 
-  test.each(["value = zeroblob(9)", "key = cast(key || x'01' as blob)"])("gets damaged after %s", async (change) => {
+  test.each([
+    ["value", (path) => loseValues(path, "the value")],
+    ["block", (path) => damageLeaf(path, "default", storedRows(path, ["default"])[0].key, "flip")]
+  ])("gets damaged for a corrupt %s", async (_, damage) => {
     const directory = newPath()
     const first = await openBytes(directory)
-    await first.put("a", "1").finally(() => first.close())
-    const file = new SqliteFile(join(directory, "store", "data.db"))
-    file.run(`update cf_default set ${change}`)
-    file.close()
+    await first.put("a", "the value").finally(() => first.close())
+    damage(join(directory, "store", "data.db"))
     await using _owner = await ownerOf(directory)
     await using kv = await openBytes(directory)
     expect(await causeOf(kv.get("a"))).toEqual(["refused", "damaged"])

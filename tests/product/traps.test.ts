@@ -1,9 +1,9 @@
 /** Wrong calls of programs without types, and files that are damaged. */
-import { Database as SqliteFile } from "bun:sqlite"
 import { expect, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { loseValues } from "../../packages/engine-sqlite/src/testingBlocks.ts"
 import {
   CollectionError,
   collection,
@@ -117,9 +117,7 @@ test("damaged files are reported to onEvent, and by the calls that need them", a
     await using filled = await open(directory)
     await filled.in(users).put([1], { name: "Ada" })
     await filled.close()
-    const file = new SqliteFile(join(directory, "store", "data.db"))
-    file.run("update cf_write set value = zeroblob(9)")
-    file.close()
+    loseValues(join(directory, "store", "data.db"), "Ada")
 
     const events: Array<DatabaseEvent> = []
     await using db = await open({ directory, onEvent: (event) => events.push(event) })

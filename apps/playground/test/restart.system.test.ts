@@ -14,6 +14,7 @@ import {
   regionsOf,
   startCluster
 } from "@reefkv/node/testing"
+import { leafWith } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { huntTest } from "../../../scripts/sample.ts"
 import { startAckedLoad } from "./support/AckedLoad.ts"
@@ -147,7 +148,8 @@ describe("a corrupt data file", () => {
       await store!.stop()
       const path = join(store!.directory, "data.db")
       const file = readFileSync(path)
-      writeFileSync(path, file.fill(0xab, pageBytes * 10, pageBytes * 15))
+      leafWith(file, "store/ident").fill(0xab)
+      writeFileSync(path, file)
       await store!.restart().catch(() => {})
       const { code, stderr } = await store!.process.awaitEnd()
       expect(code).toBe(1)

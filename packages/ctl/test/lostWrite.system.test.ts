@@ -10,21 +10,13 @@ import { layerStoppedStore } from "@reefkv/node"
 import { awaitCondition, awaitReplicated, startCluster, storeEvents } from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { huntTest } from "../../../scripts/sample.ts"
+import { leafWith, loseWrite } from "../../engine-sqlite/src/testingBlocks.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-lost-write-"))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
 
-/** Replaces the page that contains `text` by its content in `earlier`. */
-const losePage = (path: string, earlier: Buffer, text: string): void => {
-  const bytes = readFileSync(path)
-  const pageBytes = bytes.readUInt16BE(16)
-  const start = Math.floor(bytes.indexOf(text) / pageBytes) * pageBytes
-  expect(start).toBeGreaterThan(0)
-  const older = earlier.subarray(start, start + pageBytes)
-  expect(older.equals(bytes.subarray(start, start + pageBytes))).toBe(false)
-  bytes.set(older, start)
-  writeFileSync(path, bytes)
-}
+const losePage = (path: string, earlier: Buffer, text: string): void =>
+  writeFileSync(path, loseWrite(readFileSync(path), earlier, text))
 
 /** Writes a raw value of a stopped store again, through its engine. */
 const replaceText = (directory: string, key: string, from: string, to: string) =>
@@ -80,7 +72,7 @@ huntTest(
   240_000
 )
 
-test("a read that meets a misplaced page halts only its replica, and the store repairs its file", async () => {
+test("a read that meets a misplaced page halts only the replica of its region, and the store repairs its file", async () => {
   await using cluster = await startCluster({
     stores: 3,
     engine: "sqlite",
@@ -93,14 +85,13 @@ test("a read that meets a misplaced page halts only its replica, and the store r
   {
     await using kv = await connect(cluster.scheduler.address)
     await kv.putMany(keys.map((key) => [key, "a value"]))
+    // The bad leaf lies within the second region.
+    await Effect.runPromise(kv.client.splitRegions(["city/0300"]))
   }
   await awaitReplicated(cluster.stores)
   await store.stop()
   const bytes = readFileSync(file)
-  const pages = Array.from({ length: bytes.length / 4_096 }, (_, i) => bytes.subarray(i * 4_096, (i + 1) * 4_096))
-  // The first byte is the type of a leaf of an index.
-  const leafWith = (key: string) => pages.find((page) => page[0] === 10 && page.includes(key))!
-  leafWith("city/0500").set(leafWith("city/0010"))
+  leafWith(bytes, "city/0800").set(leafWith(bytes, "city/0010"))
   writeFileSync(file, bytes)
   const { ino } = statSync(file)
 
@@ -113,14 +104,14 @@ test("a read that meets a misplaced page halts only its replica, and the store r
   await awaitCondition("the new file", () => statSync(file).ino !== ino || undefined)
   expect(await storeEvents(store.statusAddress, "peersDamaged")).toBe(1)
   await store.stop()
-  expect(await inspect(store.directory, "city/0500")).toEqual({
+  expect(await inspect(store.directory, "city/0800")).toEqual({
     value: expect.stringContaining("a value"),
     mismatches: 0
   })
 }, 240_000)
 
 test.each([
-  ["store", "later value", "do not match their digest"],
+  ["store", "later value", "do not match their checksums"],
   ["scheduler", "scheduler/tso-window", "in the scheduler's records"]
 ])(
   "an embedded database reports an outdated page of its %s without a call, and keeps serving",

@@ -16,16 +16,16 @@ export const damagedRow = (cf: ColumnFamily, key: Uint8Array, path?: string): En
     key: new Uint8Array(key),
     ...(path === undefined ? {} : { path })
   })
-/** The rows in a range differ from their digest. `cause` says how, such as "expected 512 rows, found 498". */
+/** The rows in a range are not those that were written. `cause` says which check has failed. */
 export const damagedRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",
-    message: `the disk has lost or damaged a write: ${rowsOf(cf, range)} do not match their digest (${cause}), so rows may be missing or outdated`,
+    message: `the disk has lost or damaged a write: ${rowsOf(cf, range)} do not match their checksums (${cause}), so rows may be missing or outdated`,
     cf,
     range,
     ...(path === undefined ? {} : { path })
   })
-/** The rows in a range could not be compared with their digest. `cause` is the error of the database library. */
+/** The rows in a range could not be read. `cause` is the error of the database library. */
 export const unreadableRange = (cf: ColumnFamily, range: KeyRange, cause: string, path?: string): EngineError =>
   new EngineError({
     reason: "corrupt",

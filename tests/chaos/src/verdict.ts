@@ -2,7 +2,6 @@
  * The checks after the faults: does every region have all replicas, are they equal, and is all acknowledged data there?
  * Each check has a time limit, and exceeding it is an error.
  */
-import { Database } from "bun:sqlite"
 import { join } from "node:path"
 import { type Kv, toText } from "@reefkv/client"
 import { Engine, rawFamilies } from "@reefkv/engine"
@@ -11,6 +10,7 @@ import { storePending } from "@reefkv/node/testing"
 import type { History } from "@reefkv/sim"
 import { PendingCounts } from "@reefkv/sim-workloads"
 import { Effect } from "effect"
+import { storedRows } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { type Cluster, storeCount, within } from "./Cluster.ts"
 import { idOf, valueOf } from "./Keys.ts"
 
@@ -117,19 +117,11 @@ const note = (entries: Entries, family: string, key: Uint8Array, value: Uint8Arr
   entries.set(`${family} ${Buffer.from(key).toString("latin1")}`, Buffer.from(value).toString("latin1"))
 }
 
-/** Reads SQLite's file without the engine, which could hide a mistake of its own. */
+/** Reads SQLite's file without the engine's journal and caches, which could hide a mistake. */
 const sqliteEntries = (directory: string): Entries => {
   const entries: Entries = new Map()
-  const db = new Database(join(directory, "data.db"), { readonly: true })
-  try {
-    for (const family of families) {
-      const rows = db.query<{ key: Uint8Array; value: Uint8Array }, []>(`select key, value from cf_${family}`)
-      for (const { key, value } of rows.iterate()) note(entries, family, key, value)
-    }
-    return entries
-  } finally {
-    db.close()
-  }
+  for (const { cf, key, value } of storedRows(join(directory, "data.db"), families)) note(entries, cf, key, value)
+  return entries
 }
 
 const engineEntries = (name: string, directory: string): Promise<Entries> => {

@@ -4,11 +4,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open as openByteStore } from "@reefkv/embedded"
+import { loseWrite } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { sampleOf } from "../../../scripts/sample.ts"
 
 const orders = collection("orders", { key: [Number], value: unchecked<string>() })
-const pageBytes = 4_096
 const timeoutMs = 60_000
 const damaged = { code: "damaged" }
 const failureOf = (call: Promise<unknown>) =>
@@ -48,15 +48,11 @@ const makeWorld = (options: { durable?: true; restoreIfEmpty?: true } = {}) => {
     session,
     fill: (hasBackup = true) =>
       session((db) => db.in(orders).putMany(Array.from({ length: 600 }, (_, id) => [[id], `open-${id}-`])), hasBackup),
-    /** Writes order 101, and gives its page the earlier content. */
+    /** Writes order 301, and gives its leaf the earlier content. The other orders of the tests are in other leaves. */
     loseOneWrite: async (hasBackup = true) => {
       const before = readFileSync(file)
-      await session((db) => db.in(orders).put([101], "paid-101-"), hasBackup)
-      const after = readFileSync(file)
-      const at = after.indexOf("paid-101-") & -pageBytes
-      expect(at).toBeWithin(0, before.length)
-      before.copy(after, at, at, at + pageBytes)
-      writeFileSync(file, after)
+      await session((db) => db.in(orders).put([301], "paid-301-"), hasBackup)
+      writeFileSync(file, loseWrite(readFileSync(file), before, "paid-301-"))
     },
     /** Copies the folder of the store without that of the scheduler. */
     saveStore: (name = saved) => copy(store, name),
@@ -99,7 +95,7 @@ test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 0))(
     await world.fill()
     await world.loseOneWrite()
     const bases = world.manifests()
-    for (const id of [100, 102]) {
+    for (const id of [10, 590]) {
       await world.session(async (db) => {
         await db.in(orders).put([id], "new".repeat(200))
         await db.flushBackup()
@@ -113,7 +109,7 @@ test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 0))(
       expect(await copy.raw.getString("raw")).toBe("key")
     }
     expect(world.manifests()).toEqual(bases)
-    expect(await world.restored(100, 101, 102)).toEqual(["new".repeat(200), "paid-101-", "new".repeat(200)])
+    expect(await world.restored(10, 301, 590)).toEqual(["new".repeat(200), "paid-301-", "new".repeat(200)])
   },
   timeoutMs
 )
@@ -131,7 +127,7 @@ test.each(sampleOf([[{}], [{ durable: true }]] as const, (_, at) => at === 1))(
       expect(await failureOf(db.flushBackup())).toMatchObject(damaged)
     })
     // With order 1 and without the payment, the archive would have a state that the database never had.
-    expect(await world.restored(1, 101)).toEqual(["open-1-", "open-101-"])
+    expect(await world.restored(1, 301)).toEqual(["open-1-", "open-301-"])
   },
   timeoutMs
 )
@@ -142,7 +138,7 @@ test.each(sampleOf([[{ restoreIfEmpty: true }], [{ durable: true }]] as const, (
     using world = makeWorld(options)
     await world.fill()
     world.saveStore()
-    await world.session((db) => db.in(orders).put([101], "paid-101-"))
+    await world.session((db) => db.in(orders).put([301], "paid-301-"))
     const right = join(world.root, "right")
     world.saveStore(right)
     world.putStoreBack()
@@ -156,7 +152,7 @@ test.each(sampleOf([[{ restoreIfEmpty: true }], [{ durable: true }]] as const, (
 
     world.putStoreBack(right)
     await world.session((db) => db.in(orders).put([1], "new"))
-    expect(await world.restored(1, 101)).toEqual(["new", "paid-101-"])
+    expect(await world.restored(1, 301)).toEqual(["new", "paid-301-"])
   },
   timeoutMs
 )

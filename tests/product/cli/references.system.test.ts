@@ -9,8 +9,9 @@ import { Effect, Layer } from "effect"
 import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
 import { runWith } from "../../../packages/ctl/test/support/runCtl.ts"
 import { players, staff, teams } from "../../../packages/ctl/test/transfer/related.ts"
+import { loseValues } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
-import { changeFile, salvage, scratch } from "../salvage/support.ts"
+import { salvage, scratch } from "../salvage/support.ts"
 
 const sample = scratch()
 beforeAll(async () => {
@@ -57,11 +58,7 @@ const expectEnforced = async (directory: string) => {
 const shapeOf = (name: string) => encodeMemcomparable(Buffer.concat([Buffer.from("x\0\0\0"), packKey([name, 2n])]))
 const salvageWithout = async ({ source, target }, ...marks: Array<string | Uint8Array>) => {
   cpSync(sample.source, source, { recursive: true })
-  changeFile(join(source, "store/data.db"), (bytes) => {
-    for (const mark of marks)
-      for (let at = bytes.indexOf(mark); at >= 0; at = bytes.indexOf(mark, at + 1)) bytes[at] ^= 1
-    return bytes
-  })
+  loseValues(join(source, "store/data.db"), ...marks)
   return (await salvage(source, target)).notes.join("\n")
 }
 

@@ -30,7 +30,7 @@ test("a long message that fails its checksum becomes a dead letter, and its grou
   const directory = join(folder, "damaged")
   {
     await using db = await open(directory)
-    for (const id of ["a", "b", "c"]) await db.in(fax).send(id.repeat(400), { id, group: "g" })
+    for (const id of ["a", "b", "c"]) await db.in(fax).send(id.repeat(5_000), { id, group: "g" })
   }
   const file = join(directory, "store", "data.db")
   writeFileSync(file, readFileSync(file, "latin1").replaceAll("b".repeat(400), "x".repeat(400)), "latin1")

@@ -1,6 +1,5 @@
 /** `ctl convert`: round trips, refusals, interruptions, and what the previous release makes of both directories. */
 
-import { Database } from "bun:sqlite"
 import { expect, test } from "bun:test"
 import {
   chmodSync,
@@ -25,6 +24,7 @@ import { watchSyncs } from "../../../packages/base/src/disk/testing.ts"
 import { usualAddress } from "../../../packages/ctl/src/unusedFlags.ts"
 import { runAt } from "../../../packages/ctl/test/support/runCtl.ts"
 import { MemoryEngine } from "../../../packages/engine-memory/src/index.ts"
+import { damageLeaf } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { checkoutOf, hasCommit, previousRelease } from "../releases/checkout.ts"
 import { centurySeconds, rawPairs } from "../releases/sample.ts"
@@ -205,14 +205,7 @@ test.each([
     (path: string) =>
       changeFile(path, (bytes) => Buffer.from(bytes.toString("latin1").replace("in lock", "in lack"), "latin1"))
   ],
-  [
-    "a lost row",
-    (path: string) => {
-      const db = new Database(path)
-      db.exec("DELETE FROM cf_lock")
-      db.close()
-    }
-  ]
+  ["a lost block", (path: string) => expect(damageLeaf(path, "lock", text("k"), "delete")).toBe(true)]
 ])("a source with %s is refused, and not retired", async (_, damage) => {
   using files = scratch()
   await fillStore(files.source)

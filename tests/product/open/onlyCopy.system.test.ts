@@ -1,5 +1,4 @@
 /** Damaged files of a database without another replica. */
-import { Database as SqliteFile } from "bun:sqlite"
 import { afterAll, expect, test } from "bun:test"
 import {
   closeSync,
@@ -15,8 +14,14 @@ import {
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { open as openBytes } from "@reefkv/embedded"
-import { rowSum } from "@reefkv/engine"
 import { commandOf } from "@reefkv/node/testing"
+import {
+  changeRows,
+  flipBlock,
+  leafWith,
+  loseValues,
+  storedRows
+} from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { collection, type DatabaseEvent, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-only-copy-"))
@@ -39,30 +44,27 @@ const filled = async (): Promise<string> => {
   return directory
 }
 
-type Harm = (page: Buffer, at: number) => void
-const flipValue: Harm = (page, at) => page.writeUInt8(page[at]! ^ 32, at)
+type Harm = (page: Buffer) => void
 const zeroPage: Harm = (page) => page.fill(0)
 const dropRow: Harm = (page) => page.writeUInt16BE(page.readUInt16BE(3) - 1, 3)
 
-/** Changes each page of data.db that has the text. */
+/** Changes the page of data.db whose leaf has the text. */
 const damage = (directory: string, harm: Harm, text = textOf(500)): void => {
   const bytes = readFileSync(dataFile(directory))
-  expect(bytes.includes(text)).toBe(true)
-  for (let start = 0; start < bytes.length; start += pageBytes) {
-    const page = bytes.subarray(start, start + pageBytes)
-    if (page.includes(text)) harm(page, page.indexOf(text))
-  }
+  harm(leafWith(bytes, text))
   writeFileSync(dataFile(directory), bytes)
 }
+const loseValue = (directory: string) => loseValues(dataFile(directory), textOf(500))
 
 test.each([
-  ["value", flipValue],
-  ["page", zeroPage]
+  ["value", loseValue],
+  ["block", (directory: string) => damage(directory, flipBlock)],
+  ["page", (directory: string) => damage(directory, zeroPage)]
 ])(
   "a damaged %s fails only the calls that need it, at each start",
   async (_, harm) => {
     const directory = await filled()
-    damage(directory, harm)
+    harm(directory)
     for (const round of [1, 2]) {
       const reported = Promise.withResolvers<DatabaseEvent>()
       await using db = await open(directory, {
@@ -87,9 +89,8 @@ test(
     const directory = await filled()
     let restore = () => {}
     damage(directory, (page) => {
-      const [at, intact, earlier] = [page.byteOffset, Buffer.from(page), restore]
+      const [at, intact] = [page.byteOffset, Buffer.from(page)]
       restore = () => {
-        earlier()
         using file = new DisposableStack()
         writeSync(file.adopt(openSync(dataFile(directory), "r+"), closeSync), intact, 0, pageBytes, at)
       }
@@ -155,17 +156,38 @@ test(
   async () => {
     const halted = async (why: string): Promise<string> => {
       const directory = await filled()
-      using file = new SqliteFile(dataFile(directory))
-      const keys = file.query<{ name: string }, []>("select cast(key as text) as name from cf_raft").all()
-      for (const { name } of keys.filter(({ name }) => /^region.*state$/.test(name))) {
-        const [key, value] = [Buffer.from(name.replace("state", "damaged")), Buffer.from(why)]
-        file.run("insert into cf_raft (key, sum, value) values (?, ?, ?)", [key, rowSum(key, value), value])
-      }
+      const ops = storedRows(dataFile(directory), ["raft"])
+        .map(({ key }) => Buffer.from(key).toString("latin1"))
+        .filter((name) => /^region.*state$/s.test(name))
+        .map((name) => Buffer.from(name.replace("state", "damaged"), "latin1"))
+        .map((key) => ({ type: "put", cf: "raft", key, value: Buffer.from(why) }) as const)
+      changeRows(dataFile(directory), ops)
       return directory
     }
     await using db = await open(await halted("the value of 78 in write is corrupt: its checksum does not match"))
     expect(await db.in(notes).get(7)).toBe(textOf(7))
     await expect(open(await halted("it has acknowledged entry 9"), quiet)).rejects.toMatchObject(damaged)
+  },
+  timeoutMs
+)
+
+test(
+  "writes into a bad block and beside it are flushed, and the damage stays visible",
+  async () => {
+    const directory = newDirectory()
+    {
+      await using kv = await openBytes(directory)
+      await kv.putMany(ids.map((id) => [String(id), textOf(id)]))
+    }
+    damage(directory, flipBlock)
+    {
+      await using kv = await openBytes(directory)
+      for (const key of ["500", "7"]) await kv.put(key, "new")
+    }
+    await using kv = await openBytes(directory)
+    await expect(kv.get("501")).rejects.toMatchObject(damaged)
+    await kv.put("8", "newer")
+    expect(await Promise.all(["7", "8", "9"].map((key) => kv.getString(key)))).toEqual(["new", "newer", textOf(9)])
   },
   timeoutMs
 )
@@ -224,7 +246,7 @@ test(
     const before = await openBytes(directory)
     const since = await before.snapshot().timestamp()
     await before.transaction((txn) => txn.put("a", textOf(500))).finally(() => before.close())
-    damage(directory, flipValue)
+    loseValue(directory)
     await using kv = await openBytes(directory)
     await expect(kv.watch({ prefix: "a", since })[Symbol.asyncIterator]().next()).rejects.toMatchObject(damaged)
   },

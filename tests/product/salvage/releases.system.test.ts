@@ -43,9 +43,9 @@ test.each(oldestAndNewest(archivesOf("embedded")))("a salvage of %s has all keys
 test("a salvage finds the tables of a migrated file of release 0.1 that has lost its schema", async () => {
   using files = await unpack("306224a8/embedded-closed")
   const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
-  await (await open(source)).close()
   const path = join(source, "store/data.db")
   const db = connect(path, { cacheBytes: 65_536, readonly: false })
+  MIGRATE
   vacuum(db)
   const schemaPages = db.prepare("SELECT pageno FROM dbstat WHERE name = 'sqlite_schema'").pluck().all()
   db.close()

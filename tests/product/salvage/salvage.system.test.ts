@@ -8,8 +8,9 @@ import { commandOf, directoryBytes } from "@reefkv/node/testing"
 import { encodeMemcomparable } from "@reefkv/wire"
 import { Effect } from "effect"
 import { copyRunningStore } from "../../../packages/engine/src/testing/copyRunningStore.ts"
+import { blockOn, flipBlock, leafWith, loseValues, pagesOf } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { open } from "../../../packages/reefkv/src/index.ts"
-import { ciOrHunt, sampleOf } from "../../../scripts/sample.ts"
+import { ciOrHunt } from "../../../scripts/sample.ts"
 import { damageAtRandom } from "./damages.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 import { makeSamples, salvageAfter } from "./trials.ts"
@@ -25,14 +26,17 @@ afterAll(() => shared[Symbol.dispose]())
 const inFile = (name: string, change: (bytes: Buffer) => Buffer) => (directory: string) =>
   changeFile(join(directory, "store", name), change)
 
-/** Flips a bit `offset` bytes behind each place of `mark`. */
-const flipAt =
-  (mark: string | Uint8Array, offset = 0) =>
-  (bytes: Buffer) => {
-    expect(bytes.includes(Buffer.from(mark))).toBe(true)
-    for (let at = bytes.indexOf(mark); at >= 0; at = bytes.indexOf(mark, at + 1)) bytes[at + offset]! ^= 1
-    return bytes
-  }
+const lose =
+  (...marks: Array<string | Uint8Array>) =>
+  (directory: string) =>
+    loseValues(join(directory, "store/data.db"), ...marks)
+
+/** Flips a bit at each place of `mark`. */
+const flipAt = (mark: string) => (bytes: Buffer) => {
+  expect(bytes.includes(Buffer.from(mark))).toBe(true)
+  for (let at = bytes.indexOf(mark); at >= 0; at = bytes.indexOf(mark, at + 1)) bytes[at]! ^= 1
+  return bytes
+}
 const storedKey = (...parts: Parameters<typeof packKey>[0]) =>
   encodeMemcomparable(Buffer.concat([Buffer.from("x\0\0\0"), packKey(parts)]))
 const dropDataJournal = (directory: string) => {
@@ -40,17 +44,17 @@ const dropDataJournal = (directory: string) => {
 }
 
 test.each([
-  ["note-15-round-2", 15, "orders[15]"],
-  ["note-60-round-2", 60, "orders[60]"],
-  ["raw-0-round-2", "raw/0", "raw key raw/0"]
-])("the damaged value %s is the only loss", async (mark, key, what) => {
-  const { differing, report } = await salvageAfter(samples.closed, inFile("data.db", flipAt(mark)))
+  ["orders[15]", 15, lose("note-15-round-2")],
+  ["orders[0]", 0, inFile("data.db", flipAt("note-0-round-2"))],
+  ["raw key raw/0", "raw/0", lose("raw-0-round-2")]
+])("the damaged value of %s is the only loss", async (what, key, damage) => {
+  const { differing, report } = await salvageAfter(samples.closed, damage)
   expect(differing).toEqual([key])
   expect(report.losses).toMatchObject([{ type: "lost", what }])
 })
 
 test.each([
-  ["an old version", "closed", inFile("data.db", flipAt("note-15-round-1"))],
+  ["an old version", "closed", lose("note-15-round-1")],
   ["the head of the file", "closed", inFile("data.db", (bytes) => bytes.fill(0, 0, 4_096))],
   ["the Raft log", "closed", inFile("raft.db", (bytes) => bytes.fill(7))],
   ["the scheduler", "killed", (directory: string) => rmSync(join(directory, "scheduler"), { recursive: true })],
@@ -84,30 +88,41 @@ test("all keys are doubtful in a copy of only the SQLite files of a killed progr
   expect(silent).toEqual([])
 })
 
-test.each(
-  sampleOf(
-    [
-      ["an index entry", storedKey("orders", 1n, "reference", "R15/2"), 0],
-      ["the key of the shape", storedKey("orders", 2n), 0],
-      ["the value of the shape", storedKey("orders", 2n), 50]
-    ],
-    (_, at) => at !== 1
-  )
-)("the indexes are whole after damage to %s and to a row", async (_, key, offset) => {
-  const damage = inFile("data.db", (bytes) => flipAt("note-60-round-2")(flipAt(key, offset)(bytes)))
-  expect((await salvageAfter(samples.closed, damage)).differing).toEqual([60])
+test.each([
+  ["an index entry", storedKey("orders", 1n, "reference", "R15/2")],
+  ["the shape", storedKey("orders", 2n)]
+])("the indexes are whole after damage to %s and to a row", async (_, key) => {
+  expect((await salvageAfter(samples.closed, lose(key, "note-60-round-2"))).differing).toEqual([60])
 })
 
-test.each([
-  ["all interior pages are zeros", (page: Buffer) => page[0] === 2 && page.fill(0)],
-  ["leaves count one cell too few", (page: Buffer) => page[0] === 10 && page.includes("note-") && page[4]!--]
-])("most rows are saved, and the others listed, if %s", async (_, spoil) => {
+const onPages = (spoil: (page: Buffer) => unknown) =>
+  inFile("data.db", (bytes) => {
+    for (const page of pagesOf(bytes).slice(2)) spoil(page)
+    return bytes
+  })
+
+test("all rows are saved, as unverified, if all blocks above the leaves are damaged", async () => {
+  const damage = onPages((page) => blockOn(page)?.level > 0 && flipBlock(page))
+  const { differing, report } = await salvageAfter(samples.closed, damage)
+  expect([differing, report.losses]).toEqual([[], []])
+  expect(report.unverified.map(({ what }) => what)).toEqual(["all raw keys", "all collections and transactional keys"])
+})
+
+test("nothing is lost or unverified if all interior pages of SQLite are zeros", async () => {
+  const { differing, report } = await salvageAfter(
+    samples.closed,
+    onPages((page) => page[0] === 5 && page.fill(0))
+  )
+  expect([differing, report]).toEqual([[], { losses: [], notes: [] }])
+})
+
+test("most rows are saved, and the others listed, if a leaf is damaged", async () => {
   const damage = inFile("data.db", (bytes) => {
-    for (let at = 2 * 4_096; at < bytes.length; at += 4_096) spoil(bytes.subarray(at, at + 4_096))
+    flipBlock(leafWith(bytes, "note-60-round-2"))
     return bytes
   })
   const { differing, silent } = await salvageAfter(samples.closed, damage)
-  expect(differing.length).toBeWithin(1, 20)
+  expect(differing.length).toBeWithin(1, 50)
   expect(silent).toEqual([])
 })
 
@@ -161,7 +176,7 @@ test("the command exits with 4, and the copy keeps the time and has no older val
   await Effect.runPromise(
     Effect.scoped(Effect.flatMap(openLoader(files.source, undefined), (loader) => loader.raiseTimestamps(ahead)))
   )
-  inFile("data.db", flipAt("new note"))(files.source)
+  lose("new note")(files.source)
   const program = join(import.meta.dir, "../../../packages/reefkv/src/cli/reefkv.ts")
   const { exitCode, stdout } = Bun.spawnSync([
     ...commandOf(program),

@@ -50,17 +50,17 @@ test("lost and misplaced page writes are reported, and reach no backup", async (
 })
 
 test.each([
-  ["cf_raw_write", "0", false],
-  ["cf_raw_write", "1", true],
-  ["cf_write", "0", true]
-])("a new row in %s of a store with %s raw rows must be reported: %p", (table, rawRows, isChange) => {
+  ["INSERT INTO blocks VALUES (2, x'02')", false],
+  ["UPDATE blocks SET data = x'02'", true],
+  ["DELETE FROM blocks", true],
+  ["INSERT INTO store_info VALUES ('roots', '02')", true]
+])("the change %s must be reported: %p", (change, isChange) => {
   using files = scratch()
   for (const directory of [files.source, files.target]) {
     mkdirSync(directory, { recursive: true })
     using db = new Database(join(directory, "data.db"))
-    for (const name of ["cf_raw", "cf_raw_write", "cf_write"]) db.run(`CREATE TABLE ${name} (key BLOB)`)
-    db.run(`INSERT INTO cf_raw SELECT x'01' LIMIT ${rawRows}`)
-    if (directory === files.target) db.run(`INSERT INTO ${table} VALUES (x'02')`)
+    db.run("CREATE TABLE store_info (name, value); CREATE TABLE blocks AS SELECT 1 AS id, x'01' AS data")
+    if (directory === files.target) db.run(change)
   }
   expect(hasOtherRows("data.db", files.source, files.target)).toBe(isChange)
 })

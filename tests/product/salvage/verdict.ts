@@ -11,7 +11,7 @@ import { scratch } from "./support.ts"
 /**
  * - `error`: the store refused to start, or calls failed. No answer was wrong.
  * - `correct`: every answer was right, and nothing was reported.
- * - `reported`: the store reported damage before any call had read it. Reads of an only copy may be wrong after that.
+ * - `reported`: the store reported damage before any call had read it.
  * - `silent`: rows were wrong without a report, or a copy of the data had wrong rows.
  */
 export const outcomes = ["error", "correct", "reported", "silent"] as const
@@ -52,35 +52,35 @@ export const judgeControl = (verdict: Verdict): Verdict =>
   verdict.outcome === "correct" ? verdict : { ...verdict, faults: [...verdict.faults, "a false alarm"] }
 
 /** The rows of the engine's and the log's tables as SQLite reads them, or undefined if it finds the file corrupt. */
-const rowsIn = (path: string): ReadonlyMap<string, ReadonlyArray<unknown>> | undefined => {
+const rowsIn = (path: string, ids: ReadonlyArray<number>): ReadonlyArray<unknown> | undefined => {
   // SQLite would create files beside the original.
   using files = scratch()
   copyFileSync(path, files.source)
   try {
     using db = new Database(files.source, { safeIntegers: true })
-    // A misplaced page of store_info adds rows whose keys are text. They sort before every blob, where no read of the engine looks.
-    const ofEngine = "WHERE typeof(key) = 'blob'"
-    const names = "SELECT name FROM sqlite_schema WHERE type = 'table' AND (name GLOB 'cf_*' OR name GLOB 'raft_[ge]*')"
-    const rowsOf = (name: string) =>
-      db.query(`SELECT * FROM ${name} ${name.startsWith("cf_") ? ofEngine : ""}`).values()
-    return new Map(
-      db
-        .query<{ name: string }, []>(names)
-        .all()
-        .map(({ name }) => [name, rowsOf(name)])
-    )
+    if (path.endsWith("raft.db"))
+      return ["entry", "group"].map((name) => db.query(`SELECT * FROM raft_${name}`).values())
+    const roots = db.query("SELECT value FROM store_info WHERE name = 'roots'").values()
+    return [roots, ...ids.map((id) => db.query("SELECT data FROM blocks WHERE id = ?").values(id))]
   } catch (error) {
     if (error instanceof Error && /malformed|corrupt|not a database/.test(error.message)) return undefined
     throw error
   }
 }
 
+const blockIdsIn = (path: string): ReadonlyArray<number> => {
+  if (path.endsWith("raft.db")) return []
+  using files = scratch()
+  copyFileSync(path, files.source)
+  using db = new Database(files.source)
+  return db
+    .query<{ id: number }, []>("SELECT id FROM blocks")
+    .all()
+    .map(({ id }) => id)
+}
+
+/** The engine looks blocks up by their ids, so a row with another id changes nothing. */
 export const hasOtherRows = (file: string, intact: string, damaged: string): boolean => {
-  const [before, after] = [rowsIn(join(intact, file))!, rowsIn(join(damaged, file))]
-  // Only a store of API version dual ever reads the raw families. Each sample has raw keys, which such a store keeps there.
-  const isRead = (table: string) => !table.startsWith("cf_raw") || before.get("cf_raw")!.length > 0
-  return (
-    after === undefined ||
-    [...before].some(([table, rows]) => isRead(table) && !isDeepStrictEqual(rows, after.get(table)))
-  )
+  const ids = blockIdsIn(join(intact, file))
+  return !isDeepStrictEqual(rowsIn(join(intact, file), ids), rowsIn(join(damaged, file), ids))
 }

@@ -1,12 +1,12 @@
-/** Damage after which each page is well formed, and each row passes its checksum. */
+/** Damage that SQLite does not notice, because each page stays well formed. */
 import { expect, test } from "bun:test"
-import { readFileSync } from "node:fs"
+import { cpSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { flipBlock, leafWith, loseWrite, pagesOf } from "../../../packages/engine-sqlite/src/testingBlocks.ts"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
+import { sampleOf } from "../../../scripts/sample.ts"
 import { changeFile, salvage, scratch } from "./support.ts"
 
-const pageBytes = 4_096
-const [indexLeaf, tableLeaf] = [10, 13]
 const notes = collection("notes", { key: [Number], value: unchecked<string>() })
 
 /** Returns the path of data.db. */
@@ -18,31 +18,14 @@ const fill = async (directory: string): Promise<string> => {
   return join(directory, "store/data.db")
 }
 
-const pageWith = (file: Buffer, text: string, type = indexLeaf): Buffer => {
-  for (let at = 0; at < file.length; at += pageBytes) {
-    const page = file.subarray(at, at + pageBytes)
-    if (page[0] === type && page.includes(text)) return page
-  }
-  throw new Error(`no page has ${text}`)
-}
-
 const misplacePage = (file: Buffer): Buffer => {
-  pageWith(file, "note-400-").copy(pageWith(file, "note-120-"))
+  leafWith(file, "note-400-").copy(leafWith(file, "note-120-"))
   return file
 }
 
-const flipIndexKey = (file: Buffer): Buffer => {
-  const page = pageWith(file, "raw2")
-  page[page.indexOf("r\0\0\0raw2")]! ^= 4
-  return file
-}
-
-test.each([
-  ["a page at a wrong place", misplacePage],
-  ["a flipped bit in SQLite's index", flipIndexKey]
-])("%s fails a backup", async (_, damage) => {
+test("a page at a wrong place fails a backup", async () => {
   using files = scratch()
-  changeFile(await fill(files.source), damage)
+  changeFile(await fill(files.source), misplacePage)
   await using db = await open(files.source, { onEvent() {} })
   await expect(db.backup(files.target)).rejects.toThrow("a page is corrupt")
 })
@@ -56,36 +39,82 @@ test("a backup names a page at a wrong place also after the background check has
   await expect(db.backup(files.target)).rejects.toThrow("a page is corrupt")
 })
 
-test("a count fails at a page that repeats earlier rows, and the other rows are served", async () => {
+test("no outdated, misplaced or flipped page gives a wrong answer", async () => {
+  using files = scratch()
+  const earlier = pagesOf(readFileSync(await fill(files.source)))
+  const read = async (directory: string) => {
+    await using db = await open(directory, { onEvent() {} })
+    const rows = db.in(notes)
+    return [await rows.count(), await rows.count({ from: 130 }), await rows.list().toArray(), await db.raw.get("raw2")]
+  }
+  {
+    await using db = await open(files.source)
+    await db.in(notes).deleteMany([[7], [125], [590]])
+    await db.raw.put("raw2", "changed")
+  }
+  const intact = readFileSync(join(files.source, "store/data.db"))
+  const pages = pagesOf(intact)
+  const damages = pages.flatMap((page, at) =>
+    [
+      ...(earlier[at]?.equals(page) === false ? [(own: Buffer) => earlier[at].copy(own)] : []),
+      (own: Buffer) => pages[(at + 5) % pages.length].copy(own),
+      flipBlock
+    ].map((harm) => ({ at, harm }))
+  )
+  const sample = sampleOf(damages, (_, i) => i % 7 === 3)
+  for (const [i, { at, harm }] of sample.entries()) {
+    cpSync(files.source, join(files.root, String(i)), { recursive: true })
+    changeFile(join(files.root, String(i), "store/data.db"), (file) => {
+      harm(pagesOf(file)[at])
+      return file
+    })
+  }
+  const right = await read(files.source)
+  let errors = 0
+  for (const i of sample.keys()) {
+    const answer = await read(join(files.root, String(i))).catch((error) => error)
+    if (answer instanceof Error) errors++
+    else expect(answer).toEqual(right)
+  }
+  expect(errors).toBeGreaterThan(sample.length / 3)
+})
+
+test("a list fails at a flipped bit in a key, and the other rows are served", async () => {
   using files = scratch()
   changeFile(await fill(files.source), (file) => {
-    pageWith(file, "note-120-").copy(pageWith(file, "note-400-"))
+    const page = leafWith(file, "note-300-")
+    // The key of the next row follows this value.
+    page[page.indexOf("note-300-text") + 14]! ^= 8
     return file
   })
   await using db = await open(files.source, { onEvent() {} })
-  const counted = db.in(notes).count()
-  expect(await counted.catch((error) => error.code)).toBe("damaged")
+  await expect(db.in(notes).list().toArray()).rejects.toMatchObject({ code: "damaged" })
   expect(await db.in(notes).get(5)).toBe("note-5-text")
 })
 
 test("a salvage doubts just the rows that a page at a wrong place has replaced", async () => {
   using files = scratch()
-  changeFile(await fill(files.source), misplacePage)
+  let ids: Array<number> = []
+  changeFile(await fill(files.source), (file) => {
+    ids = Array.from(String(leafWith(file, "note-120-")).matchAll(/note-(\d+)-/g), ([, id]) => Number(id))
+    return misplacePage(file)
+  })
   const { losses, unverified } = await salvage(files.source, files.target)
-  expect(unverified).toMatchObject([{ what: "all collections and transactional keys" }])
-  expect(losses).toMatchObject([{ what: expect.stringMatching(/^from notes\[\d\d\] to notes\[1\d\d\]$/) }])
+  expect(unverified).toBeUndefined()
+  expect(losses).toMatchObject([{ what: `from notes[${ids[0] - 1}] to notes[${ids.at(-1) + 1}]` }])
 })
 
 test("a salvage lists a value whose page the disk did not write, and its copy can be read", async () => {
   using files = scratch()
   const path = await fill(files.source)
-  const earlier = pageWith(readFileSync(path), "long", tableLeaf)
   {
     await using db = await open(files.source)
-    await db.in(notes).put([601], "later".padEnd(400))
+    await db.in(notes).put([601], "later".padEnd(3_000))
   }
   changeFile(path, (file) => {
-    earlier.copy(pageWith(file, "later", tableLeaf))
+    pagesOf(file)
+      .find((page) => page.includes("later"))
+      .fill(0)
     return file
   })
   expect((await salvage(files.source, files.target)).losses).toMatchObject([{ type: "lost", what: "notes[601]" }])
@@ -102,15 +131,12 @@ test.each([
   const earlier = readFileSync(path)
   {
     await using db = await open(files.source)
-    await db.in(notes).put([599], "changed-text")
+    await db.in(notes).put([300], "changed-text")
     await db.raw.put("raw2", "changed-raw")
   }
-  changeFile(path, (file) => {
-    const start = file.indexOf(text) - (file.indexOf(text) % pageBytes)
-    return file.fill(earlier.subarray(start, start + pageBytes), start, start + pageBytes)
-  })
+  changeFile(path, (file) => loseWrite(file, earlier, text))
   const { losses } = await salvage(files.source, files.target)
-  const cause = expect.stringContaining("do not match their digest")
-  expect(losses[0]).toMatchObject({ type: "doubtful", kind, start: "", end: "", cause })
-  expect(losses.filter((loss) => loss.kind !== kind)).toEqual([])
+  const what = kind === "raw" ? "all raw keys" : expect.stringMatching(/^from notes\[2\d\d\] to notes\[3\d\d\]$/)
+  expect(losses[0]).toMatchObject({ type: "doubtful", kind, what })
+  if (kind === "txn") expect(losses).toHaveLength(1)
 })

@@ -1,10 +1,10 @@
-import { Database } from "bun:sqlite"
 import { afterAll, describe, expect, test } from "bun:test"
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { layerEmbedded, open } from "../../../embedded/src/clients/open.ts"
+import { loseValues } from "../../../engine-sqlite/src/testingBlocks.ts"
 import { RawClient } from "../../src/raw/RawClient.ts"
 import { bytes } from "../FakeCluster.ts"
 import { kvSuite } from "../kvSuite.ts"
@@ -234,19 +234,17 @@ describe("open", () => {
   })
 
   describe("damaged files", () => {
-    const damaged = async (sql: string) => {
+    const damaged = async (key: string) => {
       const directory = newDirectory()
       const kv = await open(directory)
       await kv.put("a", "1")
       await kv.close()
-      const file = new Database(join(directory, "store", "data.db"))
-      file.run(sql)
-      file.close()
+      loseValues(join(directory, "store", "data.db"), key)
       return directory
     }
 
     test("a store whose only region is damaged is not opened", async () => {
-      const directory = await damaged("update cf_raft set value = zeroblob(9) where key like 'region/%apply'")
+      const directory = await damaged("apply")
       const error = await open(directory).catch((reason: unknown) => reason)
       expect(error).toMatchObject({ _tag: "KvError", reason: "refused", code: "damaged" })
       expect(String(error)).toContain(`cannot open the store in ${directory}: its data is damaged: `)

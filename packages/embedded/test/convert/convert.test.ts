@@ -1,5 +1,4 @@
 /** The promises of "Convert to another engine" in docs/engines.md, on small directories. */
-import { Database } from "bun:sqlite"
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs"
@@ -9,6 +8,7 @@ import { runScoped } from "@reefkv/engine/testing"
 import { MemoryEngine } from "@reefkv/engine-memory"
 import { takeLock } from "@reefkv/engine-sqlite"
 import { Context, Effect, Layer } from "effect"
+import { damageLeaf } from "../../../engine-sqlite/src/testingBlocks.ts"
 import { open } from "../../src/clients/open.ts"
 import { convertDirectory, type Step, undoConversion } from "../../src/convert/convert.ts"
 import { loadEngine } from "../../src/engines/loadEngine.ts"
@@ -137,13 +137,7 @@ test.each([
     "a changed byte",
     (path) => writeFileSync(path, readFileSync(path, "latin1").replace("in lock", "in lack"), "latin1")
   ],
-  [
-    "a lost row",
-    (path) => {
-      using db = new Database(path)
-      db.exec("DELETE FROM cf_lock")
-    }
-  ]
+  ["a lost block", (path) => expect(damageLeaf(path, "lock", text("k"), "delete")).toBe(true)]
 ])("a source with %s is refused, and not retired", async (_, damage) => {
   using files = withSource()
   damage(join(files.source, "data.db"))

@@ -126,7 +126,7 @@ test("SQLite: a store without lock files opens beside a viewer, and so does a cr
   remove(closed, /\.lock$/)
   for (const directory of [closed, crashed]) {
     using viewer = new Database(join(directory, "data.db"))
-    viewer.query("SELECT count(*) FROM cf_default").get()
+    viewer.query("SELECT count(*) FROM blocks").get()
     await run(function* () {
       expect((yield* open(sqlite, directory)).latest.get("default", key)).toEqual(key)
     })

@@ -5,12 +5,12 @@ import { join } from "node:path"
 import { runScoped } from "@reefkv/engine/testing"
 import { nextKey } from "@reefkv/wire"
 import { Effect } from "effect"
+import { leafWith, loseValues } from "../../../engine-sqlite/src/testingBlocks.ts"
 import { open } from "../../src/clients/open.ts"
 import type { Loss } from "../../src/salvage/Copy.ts"
 import { salvageToStage } from "../../src/salvage/salvage.ts"
 import { directoryBytes, expectRefusal, scratch } from "../scratch.ts"
 
-const pageBytes = 4_096
 const rawKeys = ["raw-a", "raw-b", "raw-c"]
 /** A short value is stored in its version. A long one has a row of its own, and this one needs overflow pages. */
 const txnValues = { "txn-long": `new long ${"x".repeat(9_000)}`, "txn-short": "new short" }
@@ -59,8 +59,8 @@ const zeroPageWith =
   (text: string): Damage =>
   (store) => {
     const bytes = readFileSync(join(store, "data.db"))
-    const start = bytes.indexOf(text) - (bytes.indexOf(text) % pageBytes)
-    writeFileSync(join(store, "data.db"), bytes.fill(0, start, start + pageBytes))
+    leafWith(bytes, text).fill(0)
+    writeFileSync(join(store, "data.db"), bytes)
   }
 const dropDataJournal: Damage = (store) => {
   for (const side of [0, 1]) rmSync(join(store, `data.journal${side}`))
@@ -94,6 +94,11 @@ test("a salvage of an intact database copies every row, and lists nothing", asyn
   expect(await salvageAfter(closed)).toEqual(nothingLost)
 })
 
+test("a salvage ignores the file of an unfinished conversion", async () => {
+  const leaveDraft: Damage = (store) => writeFileSync(join(store, "data.db.blocks"), "half a file")
+  expect(await salvageAfter(closed, leaveDraft)).toEqual(nothingLost)
+})
+
 test("a salvage replays the data journal of a killed database", async () => {
   const { rows } = await salvageAfter(killed, flip("raft.journal0", "value of raw-b"))
   expect(rows).toEqual(everything)
@@ -104,8 +109,8 @@ test("a salvage replays the Raft log if the data journal is lost", async () => {
 })
 
 test("a salvage lists exactly the keys whose values are damaged, and no older value takes their place", async () => {
-  const texts = ["value of raw-b", "new long", "new short"]
-  const { losses, rows } = await salvageAfter(closed, ...texts.map((text) => flip("data.db", text)))
+  const loseShort: Damage = (store) => loseValues(join(store, "data.db"), "value of raw-b", "new short")
+  const { losses, rows } = await salvageAfter(closed, loseShort, flip("data.db", "new long"))
   expect(Object.keys(rows)).toEqual(["raw-a", "raw-c"])
   expect(losses.toSorted((a, b) => Buffer.compare(a.start, b.start))).toEqual(
     ["raw-b", "txn-long", "txn-short"]

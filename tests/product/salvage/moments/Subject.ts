@@ -45,7 +45,7 @@ export interface Task {
   prepare(root: string, engine: EngineName): Promise<{ readonly subject: Subject; run(): Promise<void> }>
 }
 
-/** The check of digests begins one second after a start, and the check after a failed read sooner. */
+/** The check of all blocks begins one second after a start, and the check after a failed read sooner. */
 export const afterFirstCheckMs = 1_200
 /** Long enough for the 30 s after a failed step of reclaiming, and for six checks after a failed read. */
 export const patienceMs = 70_000

@@ -27,14 +27,15 @@ Rows.prototype.close = function () {
 }
 
 const kib = 1024
-const small = { rowCacheBytes: 4 * kib, versionCacheBytes: 64 * kib, syncThread: false }
+const small = { versionCacheBytes: 64 * kib, syncThread: false }
 const usual = {
-  sqlite: { ...sqliteOptions.defaults, ...small, checkpointWorker: false, tableBytes: 4096 * kib },
+  sqlite: { ...sqliteOptions.defaults, ...small, blockCacheBytes: 0, checkpointWorker: false, tableBytes: 4096 * kib },
   shrink: { ...shrinkLimits }
 }
 // RocksDB's cache of blocks outlives a store, and would answer the reads of the next case.
 Object.assign(rocksdbOptions.defaults, small, {
   cacheBytes: 0,
+  rowCacheBytes: 4 * kib,
   filterBytes: 4 * kib,
   writeBufferBytes: 8192 * kib
 })

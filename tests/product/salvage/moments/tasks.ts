@@ -27,7 +27,7 @@ const withLastRoundInMemory = async (root: string, engine: EngineName): Promise<
 const flushWithoutCheckpoint = ({ engine }: Embedded): Promise<void> =>
   Effect.runPromise(Effect.scoped(Effect.andThen(engine.snapshot, engine.flush)))
 
-/** The first step of reclaiming comes before the check of digests. */
+/** The first step of reclaiming comes before the check after the start. */
 const shrinking = (name: string, shrink: Limits["shrink"], more: Partial<Task> = {}): Task => ({
   name,
   engines: ["sqlite"],
@@ -134,7 +134,7 @@ export const tasks: ReadonlyArray<Task> = [
     }
   },
   {
-    name: "digest-check",
+    name: "check-at-start",
     onlyReads: true,
     engines: ["sqlite"],
     files: ofStore,

@@ -2,16 +2,17 @@
  * Changes the same stored bytes on a memory disk and in SQLite files. Both engines must then give the same answers for all
  * of their data.
  *
- * Files are changed while they are closed. A row keeps its checksum, and one byte that the checksum covers changes. A
- * changed key stays between its neighbours, because a defect of the device does not move the row either.
+ * Files are changed while they are closed. In `raft.db`, a row keeps its checksum, and one byte that the checksum covers
+ * changes. In `data.db`, a flip in a key takes the key's whole leaf. A flip in a value takes only that value, as if it
+ * had its own row, because the memory disk has no leaves.
  */
 import { Database } from "bun:sqlite"
 import { join } from "node:path"
-import { type ColumnFamily, columnFamilies, EngineError } from "@reefkv/engine"
+import { columnFamilies, EngineError } from "@reefkv/engine"
 import { hex } from "@reefkv/engine/testing"
 import type { MemoryDisk } from "@reefkv/engine-memory"
 import { allEntries, type Content, type DiskFlip, flipMemory, type Open, placeOf } from "@reefkv/sim"
-import { compareBytes } from "@reefkv/wire"
+import { changeRows, damageLeaf } from "../../../../packages/engine-sqlite/src/testingBlocks.ts"
 
 /**
  * Applies the flips to both the memory disk and the SQLite files, at most once per location. Returns the flips that
@@ -23,42 +24,26 @@ export const flipBoth = (disk: MemoryDisk, directory: string, flips: ReadonlyArr
     const place = placeOf(flip)
     if (changed.has(place)) return false
     changed.add(place)
-    // For a key, try the files first. The flip fails there if no changed key fits between the neighbouring keys, and
-    // then the memory disk must stay unchanged too.
-    return flip.kind === "key"
-      ? flipFiles(directory, flip) && flipMemory(disk, flip)
-      : flipMemory(disk, flip) && flipFiles(directory, flip)
+    if (!flipMemory(disk, flip)) return false
+    if ("cf" in flip) flipData(join(directory, "data.db"), flip)
+    else flipLog(join(directory, "raft.db"), flip)
+    return true
   })
 }
 
-/**
- * Applies a flip to a store's files, which must be closed. Returns false if a key cannot be changed without leaving its
- * place in the sort order.
- */
-const flipFiles = (directory: string, flip: DiskFlip): boolean => {
-  const db = new Database(join(directory, "cf" in flip ? "data.db" : "raft.db"))
+const flipData = (path: string, { cf, key, kind }: Extract<DiskFlip, { readonly cf: unknown }>): void => {
+  if (kind === "value") changeRows(path, [{ type: "damagedValue", cf, key }])
+  // An earlier flip may have damaged the leaf already.
+  else damageLeaf(path, cf, key, "flip")
+}
+
+const flipLog = (path: string, flip: Extract<DiskFlip, { readonly groupId: unknown }>): void => {
+  const db = new Database(path)
   try {
-    switch (flip.kind) {
-      case "value":
-        flipColumn(db, `cf_${flip.cf}`, "value", "key = ?", [flip.key], flip)
-        return true
-      case "entry":
-        // Select the newest row of this index, because older rows with overwritten entries may still exist.
-        flipColumn(
-          db,
-          "raft_entry",
-          "data",
-          "seq = (SELECT max(seq) FROM raft_entry WHERE group_id = ? AND log_index = ?)",
-          [flip.groupId, flip.index],
-          flip
-        )
-        return true
-      case "state":
-        flipColumn(db, "raft_group", "state", "group_id = ?", [flip.groupId], flip)
-        return true
-      case "key":
-        return flipKeyOf(db, flip.cf, flip.key)
-    }
+    // Select the newest row of an index, because older rows with overwritten entries may still exist.
+    const newest = "seq = (SELECT max(seq) FROM raft_entry WHERE group_id = ? AND log_index = ?)"
+    if (flip.kind === "entry") flipColumn(db, "raft_entry", "data", newest, [flip.groupId, flip.index], flip)
+    else flipColumn(db, "raft_group", "state", "group_id = ?", [flip.groupId], flip)
   } finally {
     db.close()
   }
@@ -82,26 +67,6 @@ const flipColumn = (
   const changed = new Uint8Array(it)
   changed[byte % changed.length]! ^= bits
   db.query(`UPDATE ${table} SET ${column} = ? WHERE ${where}`).run(changed, ...place)
-}
-
-const flipKeyOf = (db: Database, cf: ColumnFamily, key: Uint8Array): boolean => {
-  const neighbour = (sign: "<" | ">", order: "DESC" | "ASC"): Uint8Array | undefined => {
-    const row: unknown = db.query(`SELECT key FROM cf_${cf} WHERE key ${sign} ? ORDER BY key ${order} LIMIT 1`).get(key)
-    return typeof row === "object" && row !== null && "key" in row && row.key instanceof Uint8Array
-      ? row.key
-      : undefined
-  }
-  const [before, after] = [neighbour("<", "DESC"), neighbour(">", "ASC")]
-  if (key.length === 0) return false
-  for (let bits = 1; bits < 256; bits++) {
-    const changed = new Uint8Array(key)
-    changed[changed.length - 1]! ^= bits
-    if (before !== undefined && compareBytes(before, changed) >= 0) continue
-    if (after !== undefined && compareBytes(changed, after) >= 0) continue
-    db.query(`UPDATE cf_${cf} SET key = ? WHERE key = ?`).run(changed, key)
-    return true
-  }
-  return false
 }
 
 /** Reads every key and log entry listed in `content`, and returns each result or error as a line of text. */
@@ -130,6 +95,8 @@ export const verdicts = (
       })
       return String(entries)
     })
+    // The scan of SQLite fails at the start of the key's leaf, and so may not reach a corrupt value before that key.
+    if (moved.length > 0) lines.push(lines.pop()!.replace(/(corrupt) .*/, "$1"))
   }
   say("groups", () => raftLog.groups().join())
   for (const { groupId, first, last } of content.groups) {

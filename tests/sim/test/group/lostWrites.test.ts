@@ -24,7 +24,7 @@ test("a member finds a lost write after its start, and exits with the advice to 
   group.awaitLeader()
   group.start("a", names)
   group.until("a has ended", () => group.at("a").error !== undefined, 2_000)
-  expect(group.at("a").error).toMatch(/do not match their digest.*empty data directory/)
+  expect(group.at("a").error).toMatch(/do not match their checksums.*empty data directory/)
 })
 
 test("a member that is elected with a lost write never serves a term", () => {
@@ -37,7 +37,7 @@ test("a member that is elected with a lost write never serves a term", () => {
   let hasServed = false
   group.until("the new leader has ended", () => {
     hasServed ||= group.leader() !== undefined
-    return others.some((name) => group.at(name).error?.includes("do not match their digest"))
+    return others.some((name) => group.at(name).error?.includes("do not match their checksums"))
   })
   expect(hasServed).toBe(false)
 })

@@ -15,8 +15,5 @@ export const verifyInBackground = (
     onFailure: (error) =>
       error.reason === "corrupt"
         ? Effect.succeed(error)
-        : Effect.as(
-            Effect.logWarning(`the rows could not be checked against their digests: ${error.message}`),
-            undefined
-          )
+        : Effect.as(Effect.logWarning(`the rows could not be checked: ${error.message}`), undefined)
   })
