@@ -21,8 +21,6 @@ import { startAckedLoad } from "./support/AckedLoad.ts"
 
 const testTimeoutMs = 120_000
 const someKeys = 200
-/** The page size of the SQLite files. */
-const pageBytes = 4096
 
 /** `expect().rejects` would block the sockets of this process while it waits. */
 const failureOf = (promise: Promise<unknown>): Promise<string> =>

@@ -4,14 +4,12 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { open } from "@reefkv/embedded"
 import { directoryBytes } from "@reefkv/node/testing"
-import { connect } from "../../../packages/engine-sqlite/src/file/connection.ts"
-import { vacuum } from "../../../packages/engine-sqlite/src/file/fileSpace.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { sampleOf } from "../../../scripts/sample.ts"
 import { archivesOf, hasDigests, hasTransactions, pairsIn, releases, unpack } from "../releases/archives.ts"
 import { expectAged } from "../releases/expectAged.ts"
 import { centurySeconds, rawPairs, txnPairs } from "../releases/sample.ts"
-import { changeFile, salvage } from "./support.ts"
+import { salvage } from "./support.ts"
 
 const oldestAndNewest = (archives: ReadonlyArray<string>) => {
   const commits = Object.values(releases).filter((commit) => archives.some((name) => name.startsWith(commit)))
@@ -38,21 +36,6 @@ test.each(oldestAndNewest(archivesOf("embedded")))("a salvage of %s has all keys
   expect(await pairsIn(kv)).toEqual(rawPairs)
   expect(await pairsIn(kv.snapshot())).toEqual(hasTransactions(archive) ? txnPairs : [])
   expect(await kv.getTtl("century")).toBeWithin(centurySeconds / 2, centurySeconds * 1.01)
-})
-
-test("a salvage finds the tables of a migrated file of release 0.1 that has lost its schema", async () => {
-  using files = await unpack("306224a8/embedded-closed")
-  const [source, target] = [join(files.directory, "store"), join(files.directory, "saved")]
-  const path = join(source, "store/data.db")
-  const db = connect(path, { cacheBytes: 65_536, readonly: false })
-  MIGRATE
-  vacuum(db)
-  const schemaPages = db.prepare("SELECT pageno FROM dbstat WHERE name = 'sqlite_schema'").pluck().all()
-  db.close()
-  changeFile(path, (bytes) => schemaPages.reduce((_, page) => bytes.fill(0, (page - 1) * 4_096, page * 4_096), bytes))
-  expect(await salvage(source, target)).toEqual({ losses: [], notes: [] })
-  await using kv = await open(target)
-  expect(await pairsIn(kv)).toEqual(rawPairs)
 })
 
 test("a salvage reports that a database of release 0.1 has lost its store for transactions", async () => {

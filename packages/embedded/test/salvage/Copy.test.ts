@@ -44,7 +44,7 @@ test("a salvage that has lost data reports the keys of an unfinished commit, and
     })
     expect(copy.losses.filter(({ cause }) => cause !== "damage")).toEqual(["a", "b", "c"].map(unfinished))
     to.lock.flush()
-    const types = Array.from(to.lock.rowsFrom(Buffer.alloc(0)), ([, , value]) => decodeStoredLock(value).type)
+    const types = Array.from(to.lock.rowsFrom(Buffer.alloc(0)), ([, value]) => decodeStoredLock(value).type)
     expect(types).toEqual(["put", "delete", "delete", "lock"])
   })
 })

@@ -1,5 +1,6 @@
 /**
- * For each kind of damage to each kind of page, a salvage must contain every row that SQLite still returns, or that
+ * For each kind of damage to each kind of page in version 4 of `data.db`,
+ * a salvage must contain every row that SQLite still returns, or that
  * key's correct value. It must also report every key whose salvaged state differs from what was written.
  */
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test"
@@ -7,15 +8,13 @@ import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { rowSum, WriteBatch } from "@reefkv/engine"
-import { runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
-import { Effect } from "effect"
 import { newSeed, seedOr } from "../../../../scripts/testSeed.ts"
 import { pageBytes } from "../../src/contract/options.ts"
 import { readTreePage } from "../../src/salvage/cells.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { Pages } from "../../src/salvage/Pages.ts"
-import { makeSqliteStore } from "../../src/store/store.ts"
+import { createRowFile, writeRowFile } from "./rowFile.ts"
 
 const root = fs.mkdtempSync(join(tmpdir(), "reefkv-readable-"))
 afterAll(() => fs.rmSync(root, { recursive: true }))
@@ -35,8 +34,9 @@ const keys = Array.from({ length: 300 }, (_, id) => keyOf(id))
 const written = { default: new Map<string, string>(), write: new Map<string, string>() }
 /** The file after each round. The rounds split, merge, free and reuse pages. */
 const files: Array<Buffer> = []
-beforeAll(async () => {
-  const directory = join(root, "sample")
+beforeAll(() => {
+  const sample = join(root, "sample/data.db")
+  createRowFile(sample)
   for (let round = 0; round < 4; round++) {
     const batch = new WriteBatch()
     for (const cf of families) {
@@ -52,9 +52,7 @@ beforeAll(async () => {
         }
       }
     }
-    const opened = makeSqliteStore({ directory, checkpointWorker: false })
-    await runScoped(Effect.flatMap(opened, ({ engine }) => engine.write(batch, { sync: false })))
-    files.push(fs.readFileSync(join(directory, "data.db")))
+    files.push(writeRowFile(sample, batch, round + 1))
   }
 })
 

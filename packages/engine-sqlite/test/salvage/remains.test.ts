@@ -12,6 +12,7 @@ import { sqliteRemains } from "../../src/salvage/data.ts"
 import { Pages } from "../../src/salvage/Pages.ts"
 import { makeSqliteStore } from "../../src/store/store.ts"
 import { temporaryDirectory } from "../temporary.ts"
+import { createRowFile, writeRowFile } from "./rowFile.ts"
 
 test("a damaged frame of the write-ahead log is noticed, and later commits are still read", () =>
   runScoped(
@@ -64,11 +65,11 @@ test("a write-ahead log that ends before its file is reported, and hides none of
       const path = join(directory, "data.db")
       const db = new Database(path)
       const logs = ["older", "newer"].map((text) => {
-        db.prepare("INSERT OR REPLACE INTO cf_lock VALUES (x'01', 0, ?)").run(Buffer.from(text))
+        db.prepare("REPLACE INTO blocks VALUES (1, ?)").run(Buffer.from(text))
         countCommit(db)
         return readFileSync(`${path}-wal`)
       })
-      const root = db.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'cf_lock'").pluck().get()
+      const root = db.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'blocks'").pluck().get()
       db.close()
       const found = logs.map((log) => {
         writeFileSync(`${path}-wal`, log)
@@ -83,16 +84,13 @@ test("a write-ahead log that ends before its file is reported, and hides none of
     })
   ))
 
-test("SQLite's index names the keys of a lost page of values", () =>
+test("in version 4, SQLite's index names the keys of a lost page of values", () =>
   runScoped(
-    Effect.gen(function* () {
-      const directory = yield* temporaryDirectory
+    Effect.map(temporaryDirectory, (directory) => {
       const batch = new WriteBatch().put("default", bytes(7), Buffer.from("the value"))
-      yield* Effect.scoped(
-        Effect.flatMap(makeSqliteStore({ directory }), ({ engine }) => engine.write(batch, { sync: false }))
-      )
       const path = join(directory, "data.db")
-      const file = readFileSync(path)
+      createRowFile(path)
+      const file = writeRowFile(path, batch, 1)
       const start = Math.floor(file.indexOf("the value") / pageBytes) * pageBytes
       writeFileSync(path, file.fill(0, start, start + pageBytes))
       const remains = sqliteRemains(directory)

@@ -1,4 +1,4 @@
-/** What a salvage learns from the digests of `data.db` and `raft.db`. */
+/** What a salvage learns from the digests of `raft.db`, and of `data.db` in version 4. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -10,7 +10,8 @@ import { Effect } from "effect"
 import { pageBytes } from "../../src/contract/options.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { logRemains } from "../../src/salvage/log.ts"
-import { makeSqliteRaftLog, makeSqliteStore } from "../../src/store/store.ts"
+import { makeSqliteRaftLog } from "../../src/store/store.ts"
+import { createRowFile, writeRowFile } from "./rowFile.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-remains-"))
 afterAll(() => rmSync(root, { recursive: true }))
@@ -19,21 +20,17 @@ let earlier: Buffer
 let latest: Buffer
 
 /** The family `write` has several digests. The second write changes one row of each family without changing its size. */
-beforeAll(async () => {
-  const directory = join(root, "sample")
-  const write = async (batch: WriteBatch) => {
-    const opened = makeSqliteStore({ directory, checkpointWorker: false })
-    await runScoped(Effect.flatMap(opened, ({ engine }) => engine.write(batch, { sync: false })))
-    return readFileSync(join(directory, "data.db"))
-  }
+beforeAll(() => {
+  const path = join(root, "sample/data.db")
+  createRowFile(path)
   const [first, second] = [new WriteBatch(), new WriteBatch()]
   for (const cf of allFamilies) {
     for (let id = 0; id < (cf === "write" ? 2_000 : 400); id++)
       first.put(cf, keyOf(id), Buffer.from(`old ${cf} ${id}.`))
     second.put(cf, keyOf(10), Buffer.from(`new ${cf} 10.`))
   }
-  earlier = await write(first)
-  latest = await write(second)
+  earlier = writeRowFile(path, first, 1)
+  latest = writeRowFile(path, second, 2)
 })
 
 const pageWith = (file: Buffer, text: string): Buffer => {
@@ -75,8 +72,21 @@ test("an intact file matches its digests, also without its first page", () => {
   expect(findingsAfter((file) => file.fill(0, 0, pageBytes))).toEqual([])
 })
 
+test("the tables of a migrated file of release 0.1 are found without its schema", () => {
+  const directory = join(root, "migrated")
+  const path = join(directory, "data.db")
+  createRowFile(path, ["lock", "write", "raft", "default", "raw", "raw_lock", "raw_write"])
+  const batch = new WriteBatch()
+  for (const cf of allFamilies) batch.put(cf, keyOf(1), Buffer.from(cf))
+  writeFileSync(path, writeRowFile(path, batch, 1).fill(0, 0, pageBytes))
+  const remains = sqliteRemains(directory)
+  const found = allFamilies.map((cf) => [...remains.read(cf)].map(({ value }) => String(value)))
+  remains.close()
+  expect(found).toEqual(allFamilies.map((cf) => [cf]))
+})
+
 test.each([...allFamilies])("an outdated page of the family %s is found, in its range only", (cf) => {
-  const end = cf === "write" ? "key-0512" : cf === "default" ? "x" : ""
+  const end = cf === "write" ? "key-0512" : ""
   expect(findingsAfter((file) => loseWrite(file, pageWith(file, `new ${cf} 10.`)))).toEqual([`differs ${cf} ..${end}`])
 })
 
@@ -114,7 +124,7 @@ test.each([
 })
 
 test("all rows are unverified after a write of an older release, which voids the digests", () => {
-  const sql = "DELETE FROM cf_lock; REPLACE INTO store_info VALUES ('last_batch', '9')"
+  const sql = "DELETE FROM cf_lock; DELETE FROM row_digest WHERE position = x''"
   expect(findingsAfter(() => {}, sql)).toEqual(allFamilies.map((cf) => `unverified ${cf} ..`))
 })
 
