@@ -20,8 +20,8 @@ const keys = Array.from(
   (_, id) =>
     String(Math.floor(id / 5))
       .padStart(3, "0")
-      .padEnd(500, "k") +
-    (id & 1)
+      .padEnd(600, "k") +
+    (id % 5)
 )
 const put = (key: string, value: string) => ({ type: "put", cf, key: Buffer.from(key), value: Buffer.from(value) })
 const written = new Map<string, string>()
