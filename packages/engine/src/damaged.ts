@@ -35,14 +35,6 @@ export const unreadableRange = (cf: ColumnFamily, range: KeyRange, cause: string
     isUnreadable: true,
     ...(path === undefined ? {} : { path })
   })
-/** A scan has found intact rows in the wrong order. Only the scanned region is known to be affected. */
-export const disorderedRows = (cf: ColumnFamily, path: string): EngineError =>
-  new EngineError({
-    reason: "corrupt",
-    message: `the disk has lost or misplaced a write: the order of the keys of ${cf} is corrupt`,
-    cf,
-    path
-  })
 /** Log or state of one group is corrupt. */
 export const damagedGroup = (groupId: number, what: string, path?: string): EngineError =>
   new EngineError({

@@ -90,6 +90,8 @@ interface Scan {
 }
 
 export class TreeReader implements FileView {
+  /** Called before a read throws for a block that does not match its parent, or for a damaged range. */
+  onBadBlock: ((finding: Finding) => void) | undefined
   private readonly source: BlockSource
   private readonly cache: BlockCache
   private readonly path: string
@@ -222,8 +224,10 @@ export class TreeReader implements FileView {
   }
 
   private failure(cause: unknown, finding: () => Finding): EngineError {
-    if (isCorruptPage(cause)) return errorOfFinding(finding(), this.path)
-    return toEngineError(cause, "reading data.db", this.path)
+    if (!isCorruptPage(cause)) return toEngineError(cause, "reading data.db", this.path)
+    const found = finding()
+    if (!found.isValue && !found.isUnreadable) this.onBadBlock?.(found)
+    return errorOfFinding(found, this.path)
   }
 
   private childFailure(cf: ColumnFamily, parent: Block, row: number, cause: unknown): EngineError {

@@ -24,6 +24,7 @@ export interface ReaderPoolOptions {
   /** Returns the error with which new snapshots and reads must fail, or undefined if they are allowed. */
   readonly refusal: () => EngineError | undefined
   readonly blocks: BlockCache
+  readonly onBadBlock: TreeReader["onBadBlock"]
   /** Takes a snapshot of the memtables. */
   readonly memtables: () => { readonly states: ReadonlyArray<TableState>; readonly release: () => void }
 }
@@ -142,9 +143,11 @@ export class ReaderPool {
       if (!db.inTransaction)
         throw new EngineError({ reason: "io", message: "a failed read has ended the snapshot", path })
     }
+    const view = new TreeReader(new TreeTable(db), blocks, path, check)
+    view.onBadBlock = this.options.onBadBlock
     const reader: Reader = {
       db,
-      view: new TreeReader(new TreeTable(db), blocks, path, check),
+      view,
       begin: db.prepare("BEGIN"),
       touch: db.prepare(allInfo()),
       rollback: db.prepare("ROLLBACK"),

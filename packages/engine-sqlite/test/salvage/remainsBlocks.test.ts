@@ -1,13 +1,14 @@
 /** What a salvage reads of damaged trees of blocks, and which keys it reports. */
 import { afterAll, beforeAll, expect, test } from "bun:test"
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { runScoped } from "@reefkv/engine/testing"
+import { Effect } from "effect"
 import { sampleOf } from "../../../../scripts/sample.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
-import { blockOn, changeRows, flipBlock, leafWith, pagesOf } from "../../src/testingBlocks.ts"
+import { blockOn, changeRows, damageLeaf, flipBlock, leafWith, pagesOf } from "../../src/testingBlocks.ts"
 
 const root = mkdtempSync(join(tmpdir(), "reefkv-blocks-"))
 afterAll(() => rmSync(root, { recursive: true }))
@@ -77,6 +78,20 @@ test("all rows are verified without SQLite's schema, pointer map or interior pag
   expect(pagesOf(files.at(-1)).some((page) => blockOn(page)?.level === 2)).toBe(true)
   for (const page of [0, 1, 5]) expect(salvaged((file) => pagesOf(file)[page].fill(0))).toMatchObject(whole)
 })
+
+test("the engine lists a bad block as soon as a read of a snapshot has met it", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = join(root, "read")
+      cpSync(join(root, "sample"), directory, { recursive: true })
+      damageLeaf(join(directory, "data.db"), cf, Buffer.from(keys[10]), "flip")
+      const engine = yield* makeSqliteEngine({ directory, checkpointWorker: false })
+      const view = yield* engine.snapshot
+      expect(engine.digests.mismatches()).toEqual([])
+      expect(() => view.get(cf, Buffer.from(keys[10]))).toThrow("the disk has lost or damaged a write")
+      expect(engine.digests.mismatches()).toMatchObject([{ cf, range: { start: expect.any(Uint8Array) } }])
+    })
+  ))
 
 test("a bad leaf costs exactly its rows, and a bad value only itself", () => {
   const own = blockOn(leafWith(files.at(-1), keys[10]))

@@ -108,8 +108,8 @@ const onSendFailed = (store: StoreState, peer: Peer, error: unknown): void => {
   if (!isCorruption(error) || peer.destroyed) return
   // Pause only after proven corruption. After a failed read, the next snapshot waits for a recheck instead.
   if (error.isUnreadable !== true) peer.nextSnapshotMs = store.nowMs + damagePauseMs
-  if (error.range === undefined) containReadDamage(store, error, peer.regionId)
-  else containMismatches(store)
+  if (error.range === undefined || error.isUnreadable === true) containReadDamage(store, error, peer.regionId)
+  if (error.range !== undefined) containMismatches(store)
 }
 
 // ---- receiving

@@ -6,7 +6,7 @@
 
 import type { ColumnFamily, EngineError, EngineService, KeyRange, RaftLogService } from "@reefkv/engine"
 import { verifyRows } from "@reefkv/engine"
-import { type metapb, nextKey, type RegionId } from "@reefkv/wire"
+import { keyInRange, type metapb, nextKey, type RegionId } from "@reefkv/wire"
 import { Clock, Effect } from "effect"
 import { dataFamiliesOf } from "../disk/dataFamilies.ts"
 import { readEngine } from "../disk/readEngine.ts"
@@ -46,8 +46,8 @@ const pauseMsMax = 1_000
 const everything: KeyRange = { start: new Uint8Array(0), end: new Uint8Array(0) }
 
 /**
- * Runs one scrub task. Returns an error for each corrupt key, and one for a corrupt log. The scan continues after a
- * corrupt key, because that key stays until its peer is replaced and must not hide other damage. Any other failure ends
+ * Runs one scrub task. Returns an error for each corrupt key or range, and one for a corrupt log. The scan continues
+ * after them, because they stay until their peer is replaced and must not hide other damage. Any other failure ends
  * the scan. Each slice reads the newest state instead of a snapshot.
  */
 export const scrub = Effect.fnUntraced(function* (
@@ -74,9 +74,11 @@ export const scrub = Effect.fnUntraced(function* (
             last = key
           })
         } catch (error) {
-          if (!isProvenDamage(error) || error.key === undefined) throw error
+          if (!isProvenDamage(error)) throw error
+          const next = error.key === undefined ? engine.digests && error.range?.end : nextKey(error.key)
+          if (next === undefined) throw error
           found.push(error)
-          return nextKey(error.key)
+          return next.length > 0 && keyInRange(next, start, range.end) ? next : undefined
         }
         return visited < sliceEntries || last === undefined ? undefined : nextKey(last)
       })
