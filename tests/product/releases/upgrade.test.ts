@@ -1,5 +1,5 @@
 /** Who upgrades a directory, who does not, and who waits for it. */
-import { expect, test } from "bun:test"
+import { expect, spyOn, test } from "bun:test"
 import { join } from "node:path"
 import { upgradeDirectory } from "@reefkv/embedded/tools"
 import { directoryBytes } from "@reefkv/node/testing"
@@ -38,6 +38,16 @@ test("a tool changes no byte, and names the command that upgrades", async () => 
   expect(await ctl("upgrade", join(files.directory, "absent"))).toContain("is not a data directory")
 })
 
+test("a store on another engine gets its higher format by the same step", async () => {
+  using files = await unpack("d6b86d60/cluster-rocksdb-killed")
+  const directory = join(files.directory, "store-1")
+  const before = directoryBytes(directory)
+  expect(await ctl("unsafe", "resume-replicas", "--data-dir", directory)).toContain("reefkv ctl upgrade")
+  expect(directoryBytes(directory)).toEqual(before)
+  expect(await ctl("upgrade", directory)).toContain("is upgraded")
+  expect(await Bun.file(join(directory, "format")).text()).toBe("4\n")
+})
+
 test("an open outwaits its timeout while another process upgrades the directory", async () => {
   using files = await unpack(archive)
   const directory = join(files.directory, "store")
@@ -45,7 +55,7 @@ test("an open outwaits its timeout while another process upgrades the directory"
   let steps = 0
   const onProgress = () => {
     started.resolve()
-    return Effect.sleep(steps++ < 8 ? 1_000 : 0)
+    return Effect.promise(() => pause(steps++ < 8 ? 1_000 : 0))
   }
   const upgrading = Effect.runPromise(upgradeDirectory(directory, { onProgress }))
   await started.promise
@@ -54,6 +64,9 @@ test("an open outwaits its timeout while another process upgrades the directory"
 })
 
 test("startTimeoutMs begins when the upgrade makes no more progress", async () => {
+  using _ = spyOn(globalThis, "setTimeout").mockImplementation(
+    (ring, ms, value) => void pause(ms).then(() => ring(value))
+  )
   const never = new Promise(() => {})
   const node = { upgradeSteps: 0, waitsFor: "upgrading", serves: never, ended: never }
   let failure: unknown

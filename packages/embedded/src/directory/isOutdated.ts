@@ -1,6 +1,7 @@
 /** Tells cheaply, and without a lock, whether the folder of a store or a scheduler may need `upgrade.ts`. */
 import { closeSync, openSync, readSync } from "node:fs"
 import { join } from "node:path"
+import { hasEarlierFormat } from "@reefkv/engine"
 
 /** The first version of `data.db` that has blocks, and the offset of `user_version` in SQLite's header. */
 const blocksVersion = 5
@@ -22,4 +23,11 @@ export const mayHaveRows = (folder: string): boolean => {
   }
 }
 
-export const isOutdated = (folder: string): boolean => mayHaveRows(folder)
+export const isOutdated = (folder: string): boolean => {
+  try {
+    return mayHaveRows(folder) || hasEarlierFormat(folder)
+  } catch {
+    // An engine would open the earlier format, so the upgrade must report a marker that cannot be read.
+    return true
+  }
+}

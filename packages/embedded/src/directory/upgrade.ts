@@ -1,5 +1,6 @@
 /**
- * Brings a data directory of an earlier release to today's format. Programs and servers run this step before they open
+ * Brings a data directory of an earlier release to today's format: SQLite's rows become blocks, and any other engine
+ * gets a higher marker `format`. Programs and servers run this step before they open
  * their engines. Tools never run it on their own, because the earlier release cannot open the directory afterwards.
  *
  * Invariant: nothing is changed until all folders are locked, no process of 0.14 has the directory open, and the disk has
@@ -8,7 +9,7 @@
 import { existsSync, lutimesSync, rmSync } from "node:fs"
 import { basename, join } from "node:path"
 import { ensureFile, messageOf } from "@reefkv/base"
-import { assumeMarker, EngineError, readMarkerFile } from "@reefkv/engine"
+import { assumeMarker, EngineError, hasEarlierFormat, raiseFormat, readMarkerFile } from "@reefkv/engine"
 import { Clock, Effect, Result } from "effect"
 import { guestIds, isOfEarlierRelease } from "./guestFiles.ts"
 import { isOutdated, mayHaveRows } from "./isOutdated.ts"
@@ -51,6 +52,17 @@ const refuseEarlierGuests = Effect.fnUntraced(function* (directory: string) {
   return yield* new EngineError({ reason: "locked", message, path: directory })
 })
 
+/** Takes the lock of a store on RocksDB or on a custom engine, without loading that engine. */
+const lockOtherEngine = Effect.fnUntraced(function* (folder: string) {
+  const { takeMarkedLock } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/embedded"))
+  const take = () =>
+    takeMarkedLock(
+      join(folder, readMarkerFile(folder) === "rocksdb" ? "store.lock" : "data.lock"),
+      join(folder, "engine")
+    )
+  yield* Effect.acquireRelease(attempt(folder, take), (lock) => Effect.sync(lock.abandon))
+})
+
 /** Returns the function that reports each step. `share` is between 0 and 1. */
 const makeReporter = Effect.fnUntraced(function* (directory: string, { onProgress }: UpgradeOptions) {
   const clock = yield* Clock.Clock
@@ -70,7 +82,7 @@ const makeReporter = Effect.fnUntraced(function* (directory: string, { onProgres
         : `upgrading the files in ${directory}: ${percent} % after ${seconds} s`
     const isDue = share === 1 || nowMs() >= dueAtMs
     if (isDue) dueAtMs = nowMs() + dueEveryMs
-    Result.try(() => lutimesSync(path, new Date(), new Date()))
+    Result.try(() => lutimesSync(path, Date.now() / 1000, Date.now() / 1000))
     return onProgress({ message, percent, isDue })
   }
 })
@@ -101,16 +113,19 @@ export const upgradeDirectory = Effect.fnUntraced(function* (directory: string, 
   }))
   const { lockForConversion } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/convert"))
   const convert = yield* lockForConversion(withRows)
-  if (convert === undefined) return false
+  const withMarker = yield* attempt(directory, () => outdated.filter(hasEarlierFormat))
+  if (convert === undefined && withMarker.length === 0) return false
+  for (const folder of withMarker) yield* lockOtherEngine(folder)
   yield* refuseEarlierGuests(directory)
   if (options.isTool === true) {
     const message = `an earlier release has written it, and a tool does not upgrade it on its own. Run \`reefkv ctl upgrade ${directory}\` first, or use the tools of that release`
     return yield* new EngineError({ reason: "older-version", message, path: directory })
   }
-  yield* convert.check
+  if (convert !== undefined) yield* convert.check
   const report = yield* makeReporter(directory, options)
   yield* report(0)
-  yield* convert.run(report)
+  if (convert !== undefined) yield* convert.run(report)
+  for (const folder of withMarker) yield* attempt(folder, () => raiseFormat(folder))
   yield* report(1)
   return true
 }, Effect.scoped)

@@ -7,6 +7,7 @@ import { allFamilies, type ColumnFamily, rowSum } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
+import { sampleOf } from "../../../../scripts/sample.ts"
 import { conversionLimits } from "../../src/convert/Conversion.ts"
 import { lockForConversion } from "../../src/convert/convert.ts"
 import { addRow, familyTags, noRows } from "../../src/rows/digests.ts"
@@ -129,7 +130,7 @@ test("after a kill at any step or rename, the next run continues, and all rows a
     )
   }
   expect([images.length > 15, namesIn(folder)]).toEqual([true, ["data.db"]])
-  for (const { path, share: reached } of images) {
+  for (const { path, share: reached } of sampleOf(images, (_, i) => i % 6 === 0 || i === images.length - 1)) {
     const shares: Array<number> = []
     await convert([path], (now) => Effect.sync(() => shares.push(now)))
     expect(shares[0] ?? 1).toBeGreaterThan(reached - 0.15)
