@@ -1,27 +1,32 @@
 /**
  * Corrupt data. A store is written and closed, bytes of its files are changed, and it is opened again. Every read returns
- * what was written or fails with "corrupt", with the key or group if only that is lost.
+ * what was written or fails with "corrupt", with the key, range or group if only that is lost.
  */
 
-import { expect, test } from "bun:test"
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { expect, spyOn, test } from "bun:test"
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { EngineError, type EngineService, WriteBatch } from "@reefkv/engine"
-import { everything, failureReason, runScoped } from "@reefkv/engine/testing"
+import { everything, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Cause, Effect, Exit } from "effect"
 import { seedOr } from "../../../scripts/testSeed.ts"
+import { BlockCache } from "../src/blocks/BlockCache.ts"
+import { TreeReader } from "../src/blocks/TreeReader.ts"
+import { TreeTable } from "../src/trees/TreeTable.ts"
 import { createFile, dataRole, type FileRole, raftRole } from "../src/info/storeFile.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import type { SqliteStore } from "../src/store/store.ts"
-import { makeSqliteStore } from "../src/store/store.ts"
+import { makeSqliteRaftLog, makeSqliteStore } from "../src/store/store.ts"
 import { newPath } from "./temporary.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 /** Long keys, so that the tree has three levels and inner pages contain keys too. */
 const keyOf = (n: number): Uint8Array => ascii(`key ${String(n).padStart(5, "0")} ${"-".repeat(200)}`)
 const valueOf = (n: number): Uint8Array => ascii(`value ${n} `.repeat(3 + (n % 30)))
+/** Long enough for its own row in the table of blocks. */
+const longValue = ascii("a long value ".repeat(400))
 /** Only the keys of even numbers exist. */
 const keys = 1500
 
@@ -54,7 +59,7 @@ const writtenStore = Effect.gen(function* () {
   return directory
 })
 
-/** Changes the byte at `offset` after each occurrence of `needle` in the file: a key is in the table and in its index. */
+/** Changes the byte at `offset` after each occurrence of `needle` in the file. */
 const flip = (path: string, needle: Uint8Array, offset: number): void => {
   const bytes = readFileSync(path)
   expect(bytes.includes(needle)).toBe(true)
@@ -79,11 +84,14 @@ const scanned = (engine: EngineService, keyOnly = false): number => {
   return found
 }
 
-test("reads of a corrupt value fail, other reads work, and after a new write the key is right again", () =>
+test("reads of a corrupt long value fail, other reads work, and after a new write the key is right again", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* writtenStore
-      flip(join(directory, "data.db"), valueOf(700), 4)
+      yield* withStore(directory, ({ engine }) =>
+        engine.write(new WriteBatch().put("default", keyOf(700), longValue), { sync: false })
+      )
+      flip(join(directory, "data.db"), longValue.subarray(0, 26), 4)
       yield* withStore(directory, ({ engine }) =>
         Effect.gen(function* () {
           const snapshot = yield* Effect.scoped(
@@ -116,63 +124,43 @@ test("reads of a corrupt value fail, other reads work, and after a new write the
     })
   ))
 
-test("a corrupt key is never reported as absent or as another key, and a range delete over it does not reach the file", () =>
-  runScoped(
-    Effect.gen(function* () {
-      for (const [n, offset] of [
-        [700, 6],
-        [2, 4],
-        [1498, 8]
-      ] as const) {
-        const directory = yield* writtenStore
-        flip(join(directory, "data.db"), keyOf(n), offset)
-        yield* withStore(directory, ({ engine }) =>
-          Effect.gen(function* () {
-            const found = [
-              damageOf(() => engine.latest.get("default", keyOf(n))),
-              damageOf(() => engine.latest.getMany("default", [keyOf(300), keyOf(n)])),
-              ...[1, 2].flatMap((limit) =>
-                [false, true].map((reverse) => {
-                  const range = { start: keyOf(n), end: keyOf(n + 1), limit, reverse }
-                  return damageOf(() => engine.latest.scan("default", range, () => true))
-                })
-              ),
-              damageOf(() => scanned(engine)),
-              damageOf(() => scanned(engine, true)),
-              damageOf(() => {
-                for (let i = 0; i < keys; i += 50) {
-                  const range = { start: keyOf(i), end: keyOf(i + 50), limit: 60 }
-                  engine.latest.scan("default", range, () => true)
-                }
-              })
-            ]
-            for (const { reason, key } of found) expect({ reason, key }).toEqual({ reason: "corrupt", key: undefined })
-            const batch = new WriteBatch().deleteRange("default", keyOf(n - 1), keyOf(n + 1))
-            // The deletion is in memory first. Writing it to the file fails, and then the engine refuses writes.
-            yield* engine.write(batch, { sync: false })
-            expect(yield* failureReason(engine.flush)).toBe("corrupt")
-            expect(yield* failureReason(engine.write(new WriteBatch(), { sync: false }))).toBe("corrupt")
-          })
-        )
-      }
-    })
-  ))
-
-test("a scan does not skip a row whose corrupt key sorts after an entry of the memtable", () =>
+test.each([2, 700, 1498])("the corrupt key %d is never reported as absent, and never ends a scan early", (n) =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* writtenStore
-      // "key 00700" becomes "key 007%0", which is below the new key "key 007-". The true key is above it.
-      flip(join(directory, "data.db"), keyOf(700), 7)
+      const db = new Database(join(directory, "data.db"))
+      // The leaf is the last block that a get reads.
+      const table = new TreeTable(db)
+      const reads = spyOn(table, "read")
+      new TreeReader(table, new BlockCache(0), directory, () => {}).get("default", keyOf(n))
+      const [id] = reads.mock.calls.at(-1)!
+      const leaf = Buffer.from(table.read(id)!)
+      leaf[leaf.indexOf(" ---") - 1]! ^= 0x40
+      table.write(id, leaf)
+      db.close()
       yield* withStore(directory, ({ engine }) =>
         Effect.gen(function* () {
-          yield* engine.write(new WriteBatch().put("default", ascii("key 007-"), valueOf(1)), { sync: false })
-          const range = { ...everything, end: keyOf(705), reverse: true, limit: 3 }
-          expect(damageOf(() => engine.latest.scan("default", range, () => true)).reason).toBe("corrupt")
+          yield* engine.write(new WriteBatch().put("default", keyOf(n + 1), valueOf(1)), { sync: false })
+          const found = [
+            damageOf(() => engine.latest.get("default", keyOf(n))),
+            damageOf(() => engine.latest.getMany("default", [keyOf(300), keyOf(n)])),
+            ...[false, true].map((reverse) => {
+              const range = { start: keyOf(n), end: keyOf(n + 2), limit: 2, reverse }
+              return damageOf(() => engine.latest.scan("default", range, () => true))
+            }),
+            damageOf(() => scanned(engine)),
+            damageOf(() => scanned(engine, true))
+          ]
+          for (const { cf, key, range, reason } of found)
+            expect([reason, cf, key, range]).toEqual(["corrupt", "default", undefined, found[0]!.range])
+          expect(engine.latest.get("default", keyOf(300))).toEqual(valueOf(300))
+          yield* engine.flush
+          expect(damageOf(() => engine.latest.get("default", keyOf(n))).range).toEqual(found[0]!.range)
         })
       )
     })
-  ))
+  )
+)
 
 test("a corrupt entry or state affects only its group; a corrupt position affects the whole file", () =>
   runScoped(
@@ -217,13 +205,14 @@ const seeded = (seed: number): ((below: number) => number) => {
 const flips = Number(process.env["REEFKV_FLIPS"] ?? 60)
 const seed = seedOr(20261123)
 
-test("files of format version 1, without checksums, get them when they are opened", () =>
+test("a raft.db of version 1 gets checksums when it is opened, and a data.db with rows is refused unchanged", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* newPath
       mkdirSync(directory)
       const first = (role: FileRole): FileRole => ({
         ...role,
+        initialize: undefined,
         migrations: migrationsOf(role.name, (role === dataRole ? dataVersions : raftVersions).slice(0, 1))
       })
       const pairId = createFile(join(directory, "data.db"), first(dataRole), undefined)
@@ -242,18 +231,16 @@ test("files of format version 1, without checksums, get them when they are opene
       for (let i = 1; i <= 20; i++) append.run(i + 100, i + 10, dataOf(7, i + 10))
       raft.prepare("INSERT INTO raft_group VALUES (7, 10, 2, 100, NULL), (8, 0, 0, 5, x'0102')").run()
       raft.close()
+      const files = () => ["data.db", "raft.db"].map((name) => readFileSync(join(directory, name)).toHex())
+      const before = [readdirSync(directory), files()]
+      expect(yield* Effect.flip(withStore(directory, () => Effect.void))).toMatchObject({
+        reason: "older-version",
+        message: expect.stringContaining("reefkv ctl upgrade DIRECTORY")
+      })
+      expect([readdirSync(directory), files()]).toEqual(before)
       for (let life = 0; life < 2; life++) {
-        yield* withStore(directory, ({ engine, raftLog }) =>
-          Effect.sync(() => {
-            for (const cf of ["default", "write"] as const) {
-              let n = 0
-              engine.latest.scan(cf, { ...everything, limit: 1000 }, (key, value) => {
-                expect([Buffer.from(key), Buffer.from(value)]).toEqual([Buffer.from(keyOf(n)), Buffer.from(valueOf(n))])
-                n++
-              })
-              expect(n).toBe(300)
-              expect(engine.latest.get(cf, keyOf(300))).toBeUndefined()
-            }
+        yield* Effect.scoped(
+          Effect.map(makeSqliteRaftLog(options(directory)), (raftLog) => {
             expect(raftLog.entries(7, 11, 31, 1e9)[19]).toMatchObject({ index: 30, term: 3, kind: 1 })
             expect(raftLog.group(7)).toMatchObject({
               truncated: { index: 10, term: 2 },

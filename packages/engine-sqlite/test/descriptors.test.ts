@@ -53,10 +53,10 @@ test.skipIf(process.platform !== "linux")("no file stays open after a close, a t
         expect(yield* failureReason(open)).toBe("corrupt")
       })
       const failedCreation = Effect.sync(() => {
-        const addDigests = () => {
+        const initialize = () => {
           throw new EngineError({ reason: "disk-full", message: "no space" })
         }
-        expect(() => createFile(join(directory, "new.db"), { ...dataRole, addDigests }, "id")).toThrow(EngineError)
+        expect(() => createFile(join(directory, "new.db"), { ...dataRole, initialize }, "id")).toThrow(EngineError)
       })
       const steps = {
         work,

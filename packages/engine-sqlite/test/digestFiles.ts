@@ -1,10 +1,12 @@
-/** Helpers for the tests of digests: numbered rows, short runs of an engine, and faults in its file. */
+/** Helpers for the tests of damage: numbered rows, short runs of an engine, and faults in its file. */
+import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { rowSum, verifyRows, WriteBatch } from "@reefkv/engine"
+import { verifyRows, WriteBatch } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { makeSqliteEngine } from "../src/store/store.ts"
+import { TreeTable } from "../src/trees/TreeTable.ts"
 
 export const pageBytes = 4_096
 export const allKeys = { start: new Uint8Array(0), end: new Uint8Array(0), limit: Infinity }
@@ -54,14 +56,27 @@ export const withSql = (directory: string, use) => {
   }
 }
 
-/** Changes rows as the flush of release 0.6 does: it writes `name` to `store_info`, and knows no digests. */
-export const flushAsOldRelease = (directory: string, name: string, numbers: ReadonlyArray<number>): void =>
-  withSql(directory, (db) => {
-    const value = Buffer.from("from the old release")
-    const put = db.prepare("REPLACE INTO cf_write VALUES (?, ?, ?)")
-    for (const n of numbers) put.run(keyOf(n), rowSum(keyOf(n), value), value)
-    db.prepare("REPLACE INTO store_info SELECT ?, value FROM store_info WHERE name = 'last_batch'").run(name)
-  })
+/** The number of rows of `default` in the file alone, without the memtables. */
+export const rowsInFile = (db): number => new TreeTable(db).roots().totals("default").keys
+
+/** The numbers below `count` whose rows cannot be read, and which must be exactly those in the ranges of `errors`. */
+export const lostRows = (engine, cf, count: number, errors = engine.digests.mismatches()): ReadonlyArray<number> => {
+  const numbers = Array.from({ length: count }, (_, n) => n)
+  const isIn = (n: number, { end, start }) =>
+    Buffer.compare(start, keyOf(n)) <= 0 && (end.length === 0 || Buffer.compare(keyOf(n), end) < 0)
+  const fails = (n: number): boolean => {
+    try {
+      engine.latest.get(cf, keyOf(n))
+      return false
+    } catch (error) {
+      assert.deepEqual([error.reason, error.cf], ["corrupt", cf])
+      return true
+    }
+  }
+  const lost = numbers.filter(fails)
+  assert.deepEqual(lost, numbers.filter((n) => errors.some((error) => error.cf === cf && isIn(n, error.range))))
+  return lost
+}
 
 export const reclaimAll = Effect.fnUntraced(function* (engine) {
   while ((yield* engine.reclaim) === "worked");

@@ -442,15 +442,11 @@ test("any SQLite tool can read the files: the tables of the drizzle schema, and 
           expect(actual.map((c) => [c.name, c.type, c.notnull === 1, c.pk === 1])).toEqual(described)
         }
       }
-      expect(data.prepare("SELECT * FROM cf_write_readable").all()).toEqual([
-        { key_hex: "", key_text: "", value_bytes: 0, value_start_hex: "" },
-        { key_hex: "72656566017E", key_text: "reef.~", value_bytes: 2, value_start_hex: "0102" }
-      ])
       expect(raft.prepare("SELECT group_id, log_index, term FROM raft_entry_readable").raw().all()).toEqual([
         [7, 2, 1],
         [7, 3, 2]
       ])
-      expect(drizzle(data).select().from(dataSchema.cfWrite).all().length).toBe(2)
+      expect(drizzle(data).select().from(dataSchema.blocks).all().length).toBe(2)
       const info = new Map(
         drizzle(data)
           .select()

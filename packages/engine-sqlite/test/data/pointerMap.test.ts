@@ -6,7 +6,6 @@ import { runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { FileHealth } from "../../src/data/FileHealth.ts"
-import { shrinkLimits } from "../../src/space/DataReclaimer.ts"
 import { check, dataPath, keyOf, pageBytes, putRows, reclaimAll, withEngine } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
@@ -63,15 +62,9 @@ test("after a check of pages has passed, the removal of a replica needs no rebui
     })
   ))
 
-test.each([
-  ["copy", { vacuumBytesMax: 0, searchedBytesMax: 0 }],
-  ["VACUUM", {}]
-])("a failed check before a %s reaches the store, and the space returns after a pass", (_, limits) =>
+test("a failed check before a VACUUM reaches the store, and the space returns after a pass", () =>
   runScoped(
     Effect.gen(function* () {
-      const usual = { ...shrinkLimits }
-      yield* Effect.addFinalizer(() => Effect.sync(() => Object.assign(shrinkLimits, usual)))
-      Object.assign(shrinkLimits, limits)
       const directory = yield* temporaryDirectory
       yield* withEngine(directory, function* (engine) {
         let failures = 0

@@ -169,7 +169,7 @@ test.each([
       })
   ],
   [
-    "a bulk load and the first digests",
+    "a bulk load",
     "data.db",
     (directory) =>
       Effect.gen(function* () {
@@ -180,21 +180,8 @@ test.each([
           load.commit()
         }
         load.close({ checkpoint: true })
-        withSql(join(directory, "data.db"), "DELETE FROM row_digest")
         const store = yield* open(directory)
         yield* Effect.andThen(settle(store.engine), store.close)
-      })
-  ],
-  [
-    "a migration",
-    "data.db",
-    (directory) =>
-      Effect.gen(function* () {
-        mkdirSync(directory)
-        const older = migrationsOf("data.db", dataVersions.slice(0, 3))
-        createFile(join(directory, "data.db"), { ...dataRole, migrations: older, addDigests: undefined }, undefined)
-        const store = yield* open(directory)
-        yield* Effect.andThen(put(store, 0, 1, 10), store.close)
       })
   ],
   ["moves, deletions and a shrink", "raft.db", (directory) => shrinkLog(directory, 24)],

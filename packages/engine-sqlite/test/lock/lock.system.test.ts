@@ -54,7 +54,7 @@ test("after a copy a SQLite tool that reads the store does not delete its write-
   runScoped(
     Effect.gen(function* () {
       const { directory } = yield* copiedStore
-      expect(withSqlite(join(directory, "data.db"), `.exec("SELECT * FROM cf_default").close().open`)).toBe("false")
+      expect(withSqlite(join(directory, "data.db"), `.exec("SELECT * FROM blocks").close().open`)).toBe("false")
       expect(readdirSync(directory)).toContainValues(["data.db-wal", "data.db-shm"])
     })
   ))

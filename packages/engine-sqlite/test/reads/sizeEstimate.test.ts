@@ -21,10 +21,8 @@ const exact = (engine: EngineService, range: KeyRange) => {
   return { bytes: sum, keys }
 }
 
-/** Allows an error of a quarter, or of a few buckets at the ends of the range. */
+/** Allows an error of a quarter, or of 300 kB. */
 const expectNear = (engine: EngineService, range: KeyRange) => {
-  // A request measures a bounded number of rows, so repeat it until all are measured.
-  for (let i = 0; i < 5; i++) engine.approximateSize(range)
   const estimate = engine.approximateSize(range)
   const real = exact(engine, range)
   const slack = Math.max(real.bytes / 4, 300_000)
@@ -58,7 +56,6 @@ test(
         check()
         yield* load(engine, 18_000, 24_000, 900)
         check()
-        // The deleted range starts and ends within buckets.
         yield* engine.write(
           new WriteBatch()
             .deleteRange("default", key(1001), key(1101))
@@ -79,26 +76,20 @@ test(
 )
 
 test(
-  "a store opened again is measured over several size requests, then exactly",
+  "a store opened again knows its exact size at once",
   () =>
     runScoped(
       Effect.gen(function* () {
         const directory = yield* newPath
         yield* Effect.scoped(Effect.flatMap(makeSqliteEngine({ directory }), (engine) => load(engine, 0, 80_000, 20)))
         const engine = yield* makeSqliteEngine({ directory })
-        const real = exact(engine, everything)
-        // More rows than one request measures; the rest is estimated from the file size.
-        const first = engine.approximateSize(everything)
-        expect(first.bytes).toBeGreaterThan(real.bytes / 3)
-        expect(first.bytes).toBeLessThan(real.bytes * 3)
-        for (let i = 0; i < 12; i++) engine.approximateSize(everything)
-        expect(engine.approximateSize(everything)).toEqual(real)
+        expect(engine.approximateSize(everything)).toEqual(exact(engine, everything))
       })
     ),
   120_000
 )
 
-test("after a range delete within an unmeasured bucket the rest of the bucket still counts", () =>
+test("after a range delete the rest of the memtable still counts", () =>
   runScoped(
     Effect.gen(function* () {
       for (const [from, to] of [
@@ -116,7 +107,7 @@ test("after a range delete within an unmeasured bucket the rest of the bucket st
     })
   ))
 
-test("each large put and each delete changes the estimate, although small puts are only sampled", () =>
+test("the estimate of a few keys in a memtable is exact", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* makeSqliteEngine({ directory: yield* newPath, checkpointWorker: false })
@@ -138,7 +129,7 @@ const fillPart = (engine: EngineService, part: number) => {
   return engine.write(batch, { sync: false })
 }
 
-/** An engine that has measured none of the four parts in its file. One request cannot measure a whole part. */
+/** An engine with four parts in its file. */
 const withFourParts = Effect.gen(function* () {
   const directory = yield* newPath
   const fill = (engine: EngineService) => Effect.forEach([0, 1, 2, 3], (part) => fillPart(engine, part))
@@ -151,8 +142,6 @@ test("the first estimate of each part of a large store is near its size, in the 
     Effect.gen(function* () {
       const engine = yield* withFourParts
       for (const part of [4, 5]) yield* fillPart(engine, part)
-      // As in a split, the whole range is estimated before its parts.
-      engine.approximateSize(everything)
       for (const range of [...[0, 1, 2, 3, 4].map(partOf), { ...partOf(5), end: bytes() }]) {
         const estimate = engine.approximateSize(range)
         expect(Math.abs(estimate.bytes / (partRows * 303) - 1)).toBeLessThan(0.1)
@@ -161,7 +150,7 @@ test("the first estimate of each part of a large store is near its size, in the 
     })
   ))
 
-test("the digests of rows that a memtable has deleted do not count", () =>
+test("rows that a memtable has deleted do not count", () =>
   runScoped(
     Effect.gen(function* () {
       const engine = yield* withFourParts

@@ -1,4 +1,4 @@
-/** `skip` counts rows in the file's index, and estimates how the memtables change that count. */
+/** `skip` counts rows in the file's tree, and estimates how the memtables change that count. */
 import { expect, test } from "bun:test"
 import { WriteBatch } from "@reefkv/engine"
 import { runScoped } from "@reefkv/engine/testing"

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { allFamilies, columnFamilies } from "@reefkv/engine"
+import { columnFamilies } from "@reefkv/engine"
 import Database from "better-sqlite3"
 import { integer, sqliteTable } from "drizzle-orm/sqlite-core"
 import { fillFunctions } from "../../src/file/fillFunctions.ts"
@@ -12,7 +12,9 @@ import { dataRole, raftRole } from "../../src/info/storeFile.ts"
 import { migrationsOf } from "../../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../../src/schema/versions.ts"
 
-const roles = [dataRole, raftRole]
+/** The last version with rows. Later versions need a conversion. */
+const rowsRole = { ...dataRole, migrations: migrationsOf("data.db", dataVersions.slice(0, 4)) }
+const roles = [rowsRole, raftRole]
 const releasedVersions = [1, 2, 3]
 
 const versionsOf = { "data.db": dataVersions, "raft.db": raftVersions }
@@ -92,11 +94,18 @@ test("a file of the newest version is not written", () => {
 })
 
 test("a migration on a full disk fails with SQLite's error and changes nothing", () => {
-  const db = released(dataRole, 1)
+  const db = released(raftRole, 1)
   const before = [structureOf(db), rowsOf(db)]
   db.pragma(`max_page_count = ${db.pragma("page_count", { simple: true })}`)
-  expect(() => migrate(db, dataRole)).toThrow(expect.objectContaining({ code: "SQLITE_FULL" }))
+  expect(() => migrate(db, raftRole)).toThrow(expect.objectContaining({ code: "SQLITE_FULL" }))
   expect([structureOf(db), rowsOf(db)]).toEqual(before)
+})
+
+test("no migration runs on a data.db with rows", () => {
+  const db = released(dataRole, 3)
+  const before = db.serialize()
+  expect(() => migrate(db, dataRole)).toThrow("needs a conversion")
+  expect(db.serialize()).toEqual(before)
 })
 
 test("a schema with more than the definitions can write is refused", () => {
@@ -105,29 +114,13 @@ test("a schema with more than the definitions can write is refused", () => {
 })
 
 test("each read of rows searches an index and sorts nothing", () => {
-  const both = [true, false]
-  const reads = [
-    ...allFamilies.flatMap((cf) => [
-      statements.getRow(cf),
-      statements.keyAfter(cf),
-      ...both.flatMap((isMany) => [statements.seekRows(cf, "exact", isMany), statements.seekRows(cf, "from", isMany)]),
-      statements.neighbour(cf, "below"),
-      statements.neighbour(cf, "above"),
-      ...both.flatMap((hasEnd) => [
-        statements.rowSizes(cf, hasEnd),
-        statements.rowSums(cf, hasEnd),
-        ...both.flatMap((reverse) => both.map((keyOnly) => statements.joinedRows(cf, hasEnd, reverse, keyOnly)))
-      ])
-    ]),
-    statements.readEntries(),
-    statements.entryHeads()
-  ]
-  const [dataDb, raftDb] = roles.map((role) => created(role))
+  const reads = [statements.readBlock(), statements.readBlocks(), statements.blocksAbove(), statements.readEntries(), statements.entryHeads()]
+  const [dataDb, raftDb] = [dataRole, raftRole].map((role) => created(role))
   for (const text of reads) {
     const explain = (text.includes("raft_entry") ? raftDb : dataDb).prepare(`EXPLAIN QUERY PLAN ${text}`)
     const plan = explain.all(...Array.from(text.matchAll(/\?/g), () => 1)).map(({ detail }) => detail)
-    expect(plan.join(), text).toMatch(/SEARCH (cf|raft)_/)
-    expect(plan.join(), text).not.toMatch(/SCAN (cf|raft)_|TEMP B-TREE/)
+    expect(plan.join(), text).toMatch(/SEARCH (blocks|raft_)/)
+    expect(plan.join(), text).not.toMatch(/SCAN (blocks|raft_)|TEMP B-TREE/)
     // With a parameter there, SQLite would prepare the statement again at each call.
     expect(text).not.toMatch(/(limit|offset) \?/i)
   }

@@ -103,31 +103,23 @@ test("a copy that has lost any one page is reported and deleted, and data.db sta
         yield* engine.reclaim
         expect([page, inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([page, inode, false])
       }
-      expect(pages).toBeGreaterThan(15)
+      expect(pages).toBeGreaterThan(10)
       expect(warnings).toHaveLength(pages)
       yield* expectIntact(engine)
     })
   }))
 
 const faults: Array<[string, (draft: string) => void, string]> = [
-  ["a changed short value", (draft) => flip(draft, "short value-77-"), "a value in write is corrupt"],
-  ["a changed overflow page", (draft) => flip(draft, "long value long"), "a value in default is corrupt"],
-  ["a missing row", (draft) => withSql(draft, "DELETE FROM cf_default"), "expected 1 rows, found 0"],
-  ["no digests", (draft) => withSql(draft, "DELETE FROM row_digest WHERE position = x''"), "digests are missing"],
+  ["a changed short value", (draft) => flip(draft, "short value-77-"), "the rows of write are damaged"],
+  ["a changed overflow page", (draft) => flip(draft, "long value long"), "the rows of default are damaged"],
+  ["a missing value", (draft) => withSql(draft, "DELETE FROM blocks WHERE length(data) = 10000"), "a value is missing"],
+  ["no roots", (draft) => withSql(draft, "DELETE FROM store_info WHERE name = 'roots'"), "the roots of the blocks"],
   [
     "an earlier position",
     (draft) => withSql(draft, "UPDATE store_info SET value = 'write:' WHERE name = 'copy_from'"),
     "the last rows are missing"
   ],
-  ["a wrong free list", breakFreeList, "Freelist"],
-  [
-    "a wrong free list, and a view at the end of its schema",
-    (draft) => {
-      withSql(draft, "VACUUM; PRAGMA wal_checkpoint(TRUNCATE)")
-      breakFreeList(draft)
-    },
-    "Freelist"
-  ]
+  ["a wrong free list", breakFreeList, "Freelist"]
 ]
 test.each(faults)("a copy with %s is made again", (_, damage, cause) =>
   run(function* (directory, warnings) {
@@ -182,7 +174,7 @@ test("a copy that an earlier process has checked is checked again, also at a clo
     yield* withEngine(directory, expectIntact)
   }))
 
-test("flushes and checks of digests continue during the read-back, which they do not make necessary again", () =>
+test("flushes and checks of blocks continue during the read-back, which they do not make necessary again", () =>
   run(function* (directory, warnings) {
     const inode = inodeOf(directory)
     const starts: Array<() => void> = []
@@ -236,19 +228,19 @@ test("no step of a copy begins during its read-back, even if that is interrupted
 test("a value that is corrupt in data.db does not prevent the copy", () =>
   run(function* (directory, warnings) {
     const inode = inodeOf(directory)
-    flip(dataPath(directory), "short value-377-")
+    flip(dataPath(directory), "long value long")
     yield* withEngine(directory, function* (engine) {
       yield* reclaimAll(engine)
       expect(warnings).toEqual([])
       expect(inodeOf(directory)).not.toBe(inode)
-      expect(() => engine.latest.get("write", keyOf(377))).toThrow("checksum")
+      expect(() => engine.latest.get("default", keyOf(1))).toThrow("checksum")
     })
   }))
 
 test.each([
   ["pragma", "integrity_check", ".next"],
-  ["prepare", "cf_write", ".next"],
-  ["prepare", "cf_write", "data.db"]
+  ["prepare", 'select "data"', ".next"],
+  ["prepare", 'select "data"', "data.db"]
 ])("one failed read (%s of %s in %s) does not discard the copy", (method, text, file) =>
   run(function* (directory, warnings) {
     const inode = inodeOf(directory)
@@ -291,7 +283,7 @@ const infoIn = (path: string, name: string) => {
 }
 const positionOf = (directory: string) => infoIn(draftOf(directory), "copy_from")
 
-/** A program whose close has time for one step, which checks the rows of one digest. */
+/** A program whose close has time for one step, which checks one leaf. */
 const runBriefly = (directory: string) => {
   checkLimits.stepBytes = 1
   let nowMs = 0
@@ -313,10 +305,13 @@ const runBriefly = (directory: string) => {
 test("each close continues the read-back for its time only, until the copy replaces the file", () =>
   run(function* (directory, warnings) {
     const inode = inodeOf(directory)
-    for (const position of ["end:default:78", "end:raft:", "end:pages"]) {
+    const positions: Array<unknown> = []
+    while (positions.at(-1) !== "end:pages") {
       yield* runBriefly(directory)
-      expect([positionOf(directory), inodeOf(directory)]).toEqual([position, inode])
+      expect([positions.includes(positionOf(directory)), inodeOf(directory)]).toEqual([false, inode])
+      positions.push(positionOf(directory))
     }
+    expect(positions.length).toBeGreaterThan(2)
     yield* runBriefly(directory)
     expect(inodeOf(directory)).not.toBe(inode)
     expect(warnings).toEqual([])
@@ -324,7 +319,7 @@ test("each close continues the read-back for its time only, until the copy repla
   }))
 
 test.each([
-  ["a value is corrupt", 1, (draft) => flip(draft, "short value-77-"), "a value in write is corrupt"],
+  ["a value is corrupt", 1, (draft) => flip(draft, "short value-377-"), "the rows of write are damaged"],
   ["the free list is wrong", 3, breakFreeList, "Freelist"],
   [
     "its position is corrupt",
@@ -337,7 +332,7 @@ test.each([
     const inode = inodeOf(directory)
     for (let i = 0; i < closes; i++) yield* runBriefly(directory)
     damage(draftOf(directory))
-    yield* runBriefly(directory)
+    for (let i = 0; i < 9 && fs.existsSync(draftOf(directory)); i++) yield* runBriefly(directory)
     expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining(cause)]])
   })
 )
@@ -371,34 +366,16 @@ test("a copy that was checked in steps and had to wait is checked from its start
     expect(positionOf(directory)).toBe("end")
   }))
 
-test("a partly checked copy that an older release has continued is deleted", () =>
-  run(function* (directory) {
+test("an earlier process's copy that has missed a batch is made again silently", () =>
+  run(function* (directory, warnings) {
     const inode = inodeOf(directory)
-    withSql(dataPath(directory), "DELETE FROM store_info WHERE name = 'commit_counter'")
     yield* runBriefly(directory)
-    yield* runBriefly(directory)
-    // Release 0.8 copies the rows of store_info in each step, and leaves the position as it is in the last one.
-    const counter = infoIn(dataPath(directory), "commit_counter")
-    expect(counter).toBeString()
-    withSql(draftOf(directory), `UPDATE store_info SET value = '${counter}' WHERE name = 'commit_counter'`)
-    yield* runBriefly(directory)
-    expect([inodeOf(directory), fs.existsSync(draftOf(directory))]).toEqual([inode, false])
+    withSql(draftOf(directory), "UPDATE store_info SET value = '1' WHERE name = 'last_batch'")
+    yield* withEngine(directory, (engine) => Effect.andThen(reclaimAll(engine), reclaimAll(engine)))
+    expect(warnings).toEqual([])
+    expect(inodeOf(directory)).not.toBe(inode)
+    yield* withEngine(directory, expectIntact)
   }))
-
-test.each(["commit_counter", "last_batch"])(
-  "an earlier process's copy with an outdated %s is made again silently",
-  (name) =>
-    run(function* (directory, warnings) {
-      const inode = inodeOf(directory)
-      yield* runBriefly(directory)
-      const value = name === "last_batch" ? "1" : infoIn(dataPath(directory), name)
-      withSql(draftOf(directory), `UPDATE store_info SET value = '${value}' WHERE name = '${name}'`)
-      yield* withEngine(directory, (engine) => Effect.andThen(reclaimAll(engine), reclaimAll(engine)))
-      expect(warnings).toEqual([])
-      expect(inodeOf(directory)).not.toBe(inode)
-      yield* withEngine(directory, expectIntact)
-    })
-)
 
 test.each(["data.db", ".next"])("a check that cannot open %s is no finding, and runs later", (file) =>
   run(function* (directory, warnings) {
@@ -413,7 +390,7 @@ test.each(["data.db", ".next"])("a check that cannot open %s is no finding, and 
         throw Object.assign(new Error("unable to open database file"), { code: "SQLITE_CANTOPEN" })
       })
       expect((yield* Effect.flip(engine.reclaim)).message).toContain("SQLITE_CANTOPEN")
-      expect(fs.existsSync(draftOf(directory))).toBe(file === ".next")
+      expect(fs.existsSync(draftOf(directory))).toBe(true)
       opening.mockRestore()
       yield* reclaimAll(engine)
       expect([onFinding.mock.calls, warnings]).toEqual([[], []])
@@ -433,7 +410,7 @@ test("a checked copy is checked again after a step has copied rows", () =>
         start()
       })
       yield* engine.reclaim
-      expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining("a value in write is corrupt")]])
+      expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining("the rows of write are damaged")]])
     })
   }))
 
@@ -540,5 +517,5 @@ test("the layer reads a copy back without pauses, and its scope closes between t
     const options = { directory, checkpointWorker: false, syncThread: false, reclaimAtCloseMs: 0 }
     const program = Effect.andThen(Layer.build(SqliteEngine.layer(options)), clock.adjust(215))
     yield* Effect.provideService(Effect.scoped(program), Clock.Clock, { ...clock, monotonicTimeNanosUnsafe })
-    expect([checks, positionOf(directory)]).toEqual([2, "end:raft:"])
+    expect([checks, positionOf(directory)]).toEqual([2, expect.stringMatching(/^end:write:/)])
   }))

@@ -1,4 +1,4 @@
-/** A lost write to a page that was split breaks the B-tree. Replacing the damaged regions must still leave a healthy file. */
+/** A page that has lost its block can break SQLite's B-tree. Replacing the damaged regions must still leave a healthy file. */
 import { expect, spyOn, test } from "bun:test"
 import { cpSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -26,11 +26,6 @@ const regions = [0, 1, 2, 3].map((i) => ({
   start: i === 0 ? allKeys.start : keyOf(i * 300),
   end: i === 3 ? allKeys.end : keyOf(i * 300 + 300)
 }))
-const withRegions = (directory: string, use) =>
-  withEngine(directory, (engine) => {
-    engine.digests.setBoundaries(() => regions.slice(1).map(({ start }) => start))
-    return use(engine)
-  })
 
 const rowsIn = (engine, range = allKeys) =>
   families.map((cf) => {
@@ -45,11 +40,11 @@ const rowsIn = (engine, range = allKeys) =>
 
 /** The second run splits pages. Returns the file before it, and the rows of each region after it. */
 function* fill(directory: string) {
-  yield* withRegions(directory, function* (engine) {
+  yield* withEngine(directory, function* (engine) {
     for (const cf of families) yield* putRows(engine, cf, 0, 1_200, "first value", 2)
   })
   const before = readFileSync(dataPath(directory))
-  const snapshots = yield* withRegions(directory, function* (engine) {
+  const snapshots = yield* withEngine(directory, function* (engine) {
     for (const cf of families) yield* putRows(engine, cf, 301, 700, "added", 2)
     return regions.map((region) => rowsIn(engine, region))
   })
@@ -81,53 +76,54 @@ function* expectHealthy(engine, snapshots) {
 }
 
 function* brokenTree(directory: string) {
-  const { before, snapshots } = yield* fill(directory)
+  const { snapshots } = yield* fill(directory)
   const file = readFileSync(dataPath(directory))
-  const at = before.lastIndexOf("first value-400-") & ~(pageBytes - 1)
-  before.copy(file, at, at, at + pageBytes)
+  const pageWith = (text: string) => file.lastIndexOf(text) & ~(pageBytes - 1)
+  const [from, to] = [pageWith("first value-1190-"), pageWith("first value-400-")]
+  file.copy(file, to, from, from + pageBytes)
   writeFileSync(dataPath(directory), file)
   return snapshots
 }
 
 test(
-  "after any outdated page of rows, one replacement of the damaged regions makes the file healthy",
+  "after any outdated page, one replacement of the damaged regions makes the file healthy",
   run(function* (root) {
     const directory = join(root, "store")
     const { before, snapshots } = yield* fill(directory)
     const after = readFileSync(dataPath(directory))
-    let rebuilt = 0
+    let repaired = 0
     for (let at = 0; at < before.length; at += pageBytes) {
       if (before.subarray(at, at + pageBytes).equals(after.subarray(at, at + pageBytes))) continue
       const trial = join(root, String(at))
       cpSync(directory, trial, { recursive: true })
       writeFileSync(dataPath(trial), Buffer.from(after).fill(before.subarray(at, at + pageBytes), at, at + pageBytes))
-      const { ino } = statSync(dataPath(trial))
-      yield* withRegions(trial, function* (engine) {
+      // A store with outdated roots does not open.
+      if (after.subarray(at, at + pageBytes).includes("last_batch")) continue
+      yield* withEngine(trial, function* (engine) {
         const found = yield* verifyRows(engine)
         if (found.length === 0 || found.some(({ cf }) => cf === "raft")) return
         yield* replaceDamaged(engine, snapshots)
         yield* reclaimAll(engine)
-        if (statSync(dataPath(trial)).ino !== ino) rebuilt++
+        repaired++
         yield* expectHealthy(engine, snapshots)
       })
     }
-    expect(rebuilt).toBeGreaterThan(3)
+    expect(repaired).toBeGreaterThan(3)
   })
 )
 
 test(
-  "a file with an intact structure is not copied",
+  "a file with an intact structure needs no copy before the flush",
   run(function* (directory) {
     const { snapshots } = yield* fill(directory)
     const before = readFileSync(dataPath(directory))
-    yield* withRegions(directory, (engine) => putRows(engine, "write", 400, 401, "later value"))
+    yield* withEngine(directory, (engine) => putRows(engine, "write", 400, 401, "later value"))
     loseWrite(directory, before, "later value-400-")
     const { ino } = statSync(dataPath(directory))
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       expect(yield* replaceDamaged(engine, snapshots)).toHaveLength(1)
-      yield* reclaimAll(engine)
-      expect(statSync(dataPath(directory)).ino).toBe(ino)
       yield* expectHealthy(engine, snapshots)
+      expect(statSync(dataPath(directory)).ino).toBe(ino)
     })
   })
 )
@@ -138,7 +134,7 @@ test(
     const [directory, killed] = [join(root, "store"), join(root, "killed")]
     const snapshots = yield* brokenTree(directory)
     const { ino } = statSync(dataPath(directory))
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       yield* Effect.scoped(Effect.andThen(engine.snapshot, reclaimAll(engine)))
       expect(statSync(dataPath(directory)).ino).toBe(ino)
@@ -146,7 +142,7 @@ test(
       expect(statSync(dataPath(directory)).ino).not.toBe(ino)
       copyRunningStore(directory, killed)
     })
-    yield* withRegions(killed, (engine) => expectHealthy(engine, snapshots))
+    yield* withEngine(killed, (engine) => expectHealthy(engine, snapshots))
   })
 )
 
@@ -154,7 +150,7 @@ test(
   "a flush finishes the rebuild first",
   run(function* (directory) {
     const snapshots = yield* brokenTree(directory)
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       yield* expectHealthy(engine, snapshots)
     })
@@ -165,7 +161,7 @@ test(
   "an engine whose broken file cannot be replaced refuses further writes",
   run(function* (directory) {
     const snapshots = yield* brokenTree(directory)
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       yield* Effect.scoped(
         Effect.gen(function* () {
@@ -182,8 +178,8 @@ test(
   "a close does not wait for a rebuild that has not begun",
   run(function* (directory) {
     const snapshots = yield* brokenTree(directory)
-    yield* withRegions(directory, (engine) => replaceDamaged(engine, snapshots))
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, (engine) => replaceDamaged(engine, snapshots))
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       yield* expectHealthy(engine, snapshots)
     })
@@ -193,23 +189,18 @@ test(
 test(
   "regions whose misplaced page only a read has found are replaced in a healthy file",
   run(function* (directory) {
-    const { snapshots } = yield* fill(directory)
-    const file = readFileSync(dataPath(directory))
-    const pageWith = (text: string) => file.lastIndexOf(text) & ~(pageBytes - 1)
-    const [from, to] = [pageWith("first value-20-"), pageWith("first value-280-")]
-    file.copy(file, to, from, from + pageBytes)
-    writeFileSync(dataPath(directory), file)
+    const snapshots = yield* brokenTree(directory)
     const { ino } = statSync(dataPath(directory))
-    yield* withRegions(directory, function* (engine) {
-      const damaged = { start: regions[0].start, end: regions[1].end }
-      expect(() => rowsIn(engine, damaged)).toThrow("the order of the keys")
+    yield* withEngine(directory, function* (engine) {
+      const damaged = { start: regions[0].start, end: regions[2].end }
+      expect(() => rowsIn(engine, damaged)).toThrow("missing, outdated or corrupt")
       const batch = new WriteBatch()
       for (const [at, cf] of families.entries()) {
         batch.deleteRange(cf, damaged.start, damaged.end)
-        for (const [key, value] of [...snapshots[0][at], ...snapshots[1][at]]) batch.put(cf, key, value)
+        for (const [key, value] of snapshots.slice(0, 3).flatMap((rows) => rows[at])) batch.put(cf, key, value)
       }
       yield* engine.write(batch, { sync: false })
-      yield* reclaimAll(engine)
+      yield* Effect.andThen(engine.flush, reclaimAll(engine))
       expect(statSync(dataPath(directory)).ino).not.toBe(ino)
       yield* expectHealthy(engine, snapshots)
     })
@@ -220,7 +211,7 @@ test(
   "a flush gives up a rebuild that waits for a snapshot, and the engine still accepts writes",
   run(function* (directory) {
     const snapshots = yield* brokenTree(directory)
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       yield* Effect.scoped(Effect.andThen(engine.snapshot, engine.flush))
       yield* putRows(engine, "raw", 0, 1, "accepted")
@@ -244,7 +235,7 @@ test.each([
         writeFileSync(draft, readFileSync(draft).fill(0, pageBytes, 2 * pageBytes))
       requestWithoutStart.call(this, work, done)
     })
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* replaceDamaged(engine, snapshots)
       for (let step = 0; step < 30; step++) yield* Effect.provide(engine.reclaim, Logger.layer([]))
       expect([checks, statSync(dataPath(directory)).ino !== ino]).toEqual([4, outcome === "rebuilt"])

@@ -5,7 +5,7 @@ import { runScoped } from "@reefkv/engine/testing"
 import { Effect } from "effect"
 import { BackgroundWork } from "../../src/store/BackgroundWork.ts"
 import { SqliteMemTables } from "../../src/table/SqliteMemTables.ts"
-import { allKeys, dataPath, keyOf, pageBytes, putRows, reclaimAll, withEngine } from "../digestFiles.ts"
+import { allKeys, check, dataPath, keyOf, pageBytes, putRows, reclaimAll, withEngine } from "../digestFiles.ts"
 import { newPath } from "../temporary.ts"
 
 const noSync = { sync: false }
@@ -21,10 +21,10 @@ test("a step of the reclaimer does not wait for a flush that a rebuild has just 
       writeFileSync(dataPath(directory), file)
 
       yield* withEngine(directory, function* (engine) {
-        expect(() => engine.latest.scan("write", allKeys, () => {})).toThrow("the order of the keys")
         yield* engine.write(new WriteBatch().put("default", keyOf(1), new Uint8Array(5_000_000)), noSync)
         // After these steps the memtable is a minute old, and the next step would flush it.
         for (let i = 0; i < 60; i++) yield* engine.reclaim
+        expect(yield* check(engine)).not.toEqual([])
         {
           // The range delete starts a rebuild after the reclaimer's step was chosen, as if its fiber had yielded there.
           const { step } = BackgroundWork.prototype

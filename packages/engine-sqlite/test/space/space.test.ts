@@ -4,14 +4,14 @@ import * as fs from "node:fs"
 import { copyFileSync, existsSync, readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { type ReadView, WriteBatch } from "@reefkv/engine"
-import { bytes, copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
+import { bytes, copyRunningStore, failureReason, overrideLimits, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import type { SqliteOptions } from "../../src/contract/options.ts"
-import { RowScans } from "../../src/reads/RowScans.ts"
+import { TreeReader } from "../../src/blocks/TreeReader.ts"
 import type { SqliteEngineHandle } from "../../src/store/SqliteEngine.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
-import { MemTableWriter } from "../../src/worker/MemTableWriter.ts"
+import { clearLimits, MemTableWriter } from "../../src/worker/MemTableWriter.ts"
 import { closable, newPath } from "../temporary.ts"
 
 afterEach(() => mock.restore())
@@ -33,12 +33,12 @@ const contentOf = (view: ReadView): Model => {
   return found
 }
 
-/** A closed store with rows of 100 kB. Files of the releases have no `auto_vacuum`. */
-const filled = (rows: number, { isReleased = false, rowBytes = 100_000 } = {}) =>
+/** A closed store with rows of 100 kB. A SQLite tool may have switched off its `auto_vacuum`. */
+const filled = (rows: number, { isFixed = false, rowBytes = 100_000 } = {}) =>
   Effect.gen(function* () {
     const directory = yield* newPath
     yield* (yield* open(directory)).close
-    if (isReleased) new Database(join(directory, "data.db")).exec("PRAGMA auto_vacuum = NONE; VACUUM").close()
+    if (isFixed) new Database(join(directory, "data.db")).exec("PRAGMA auto_vacuum = NONE; VACUUM").close()
     const engine = yield* open(directory)
     const batch = new WriteBatch()
     for (let i = 0; i < rows; i++) batch.put("default", keyOf(i), new Uint8Array(rowBytes).fill(1))
@@ -73,12 +73,12 @@ const contentAfterCrash = (directory: string) =>
     })
   )
 
-for (const isReleased of [false, true]) {
-  const file = isReleased ? "a file without auto_vacuum" : "a new file"
+for (const isFixed of [false, true]) {
+  const file = isFixed ? "a file without auto_vacuum" : "a new file"
   test(`${file} shrinks after nearly all is deleted, and the estimates fall`, () =>
     runScoped(
       Effect.gen(function* () {
-        const directory = yield* filled(100, { isReleased })
+        const directory = yield* filled(100, { isFixed })
         const engine = yield* open(directory, { checkpointWorker: true })
         expect(engine.approximateSize(all).keys).toBe(100)
         yield* deleteFrom(engine, 2)
@@ -93,7 +93,7 @@ for (const isReleased of [false, true]) {
   test(`${file} with much data shrinks in steps, while rows on both sides of each step change`, () =>
     runScoped(
       Effect.gen(function* () {
-        const directory = yield* filled(200, { isReleased })
+        const directory = yield* filled(200, { isFixed })
         const engine = yield* open(directory, { checkpointWorker: true })
         const deletes = new WriteBatch()
         for (let i = 0; i < 200; i += 2) deletes.delete("default", keyOf(i))
@@ -124,7 +124,7 @@ for (const isReleased of [false, true]) {
 test("the copy of a file continues in the next process, and waits for snapshots before it replaces the file", () =>
   runScoped(
     Effect.gen(function* () {
-      const directory = yield* filled(150, { isReleased: true })
+      const directory = yield* filled(150, { isFixed: true })
       const first = yield* open(directory)
       yield* deleteFrom(first, 100)
       yield* first.flush
@@ -154,7 +154,7 @@ test("the copy of a file continues in the next process, and waits for snapshots 
 /** A store with 100 rows, of which a fifth is copied. */
 const beginCopy = (options?: Partial<SqliteOptions>) =>
   Effect.gen(function* () {
-    const directory = yield* filled(150, { isReleased: true })
+    const directory = yield* filled(150, { isFixed: true })
     const engine = yield* open(directory, options)
     yield* deleteFrom(engine, 100)
     yield* engine.flush
@@ -177,18 +177,15 @@ test.each([false, true])(
 )
 
 test.each([false, true])(
-  "a copy that has lost a row is not continued after a failed deletion (restart: %p)",
+  "a copy that has lost its blocks is not continued after a failed deletion (restart: %p)",
   (restarts) =>
     runScoped(
       Effect.gen(function* () {
         const { directory, engine: first } = yield* beginCopy()
         yield* first.close
-        new Database(draftOf(directory)).exec("DELETE FROM cf_default WHERE key = x'0003'").close()
+        new Database(draftOf(directory)).exec("DELETE FROM blocks WHERE length(data) < 100000").close()
         let engine = yield* open(directory)
-        // Enough rows to split the digest of the lost one, which compares it with the file.
-        const batch = new WriteBatch()
-        for (let i = 0; i < 10_000; i++) batch.put("default", bytes(0, 2, ...keyOf(i)), bytes(1))
-        yield* engine.write(batch, { sync: false })
+        yield* engine.write(new WriteBatch().put("default", keyOf(2), bytes(1)), { sync: false })
         {
           using deletions = spyOn(fs, "rmSync").mockImplementation((path) => {
             if (path === draftOf(directory)) throw new Error("permission denied")
@@ -225,7 +222,7 @@ test("a copy fails and starts again if an older version of its file is put back 
 test("a copy that has missed a memtable is restarted, and no copy is made without room for it", () =>
   runScoped(
     Effect.gen(function* () {
-      const directory = yield* filled(150, { isReleased: true })
+      const directory = yield* filled(150, { isFixed: true })
       const first = yield* open(directory)
       yield* deleteFrom(first, 100)
       yield* first.flush
@@ -249,6 +246,18 @@ test("a copy that has missed a memtable is restarted, and no copy is made withou
     })
   ))
 
+test("a copy that release 0.14 has left behind is deleted", () =>
+  runScoped(
+    Effect.gen(function* () {
+      const directory = yield* filled(3)
+      copyFileSync(join(directory, "data.db"), draftOf(directory))
+      new Database(draftOf(directory)).exec("DROP TABLE blocks; PRAGMA user_version = 4").close()
+      const engine = yield* open(directory)
+      yield* settle(engine)
+      expect([existsSync(draftOf(directory)), contentOf(engine.latest).size]).toEqual([false, 3])
+    })
+  ))
+
 test("on a nearly full disk, even small amounts of space are reclaimed", () =>
   runScoped(
     Effect.gen(function* () {
@@ -267,6 +276,7 @@ test("on a nearly full disk, even small amounts of space are reclaimed", () =>
 test("a range with many rows is deleted in several commits, and a crash between them shows none of its rows", () =>
   runScoped(
     Effect.gen(function* () {
+      using _ = overrideLimits([[clearLimits, { blocks: 16 }]])
       const directory = yield* filled(20_000, { rowBytes: 1 })
       const copy = yield* newPath
       const engine = yield* open(directory)
@@ -283,7 +293,7 @@ test("a range with many rows is deleted in several commits, and a crash between 
         sync: false
       })
       yield* engine.flush
-      expect(clear).toHaveBeenCalledTimes(3)
+      expect(clear.mock.calls.length).toBeWithin(2, 5)
       const expected = new Map([
         [0, 1],
         [5, 9]
@@ -310,7 +320,7 @@ test("under overwrites the journal stays small", () =>
 test("a program that deletes and closes at once gets its space back", () =>
   runScoped(
     Effect.gen(function* () {
-      const directory = yield* filled(50, { isReleased: true })
+      const directory = yield* filled(50, { isFixed: true })
       const engine = yield* open(directory, { reclaimAtCloseMs: 60_000 })
       yield* deleteFrom(engine, 1)
       yield* engine.close
@@ -331,9 +341,9 @@ test("the estimates fall to nothing when large rows are deleted one by one", () 
 test("a scan does not read the rows of a deleted range that are still in the file", () =>
   runScoped(
     Effect.gen(function* () {
-      const engine = yield* open(yield* filled(3_000, { rowBytes: 1 }))
+      const engine = yield* open(yield* filled(3_000, { rowBytes: 50 }))
       yield* engine.write(new WriteBatch().deleteRange("default", keyOf(1), keyOf(2_999)), { sync: false })
-      const reads = spyOn(RowScans.prototype, "read")
+      const reads = spyOn(TreeReader.prototype, "child")
       for (const reverse of [false, true]) {
         let rows = 0
         engine.latest.scan("default", { ...all, limit: 1e6, reverse }, () => void rows++)

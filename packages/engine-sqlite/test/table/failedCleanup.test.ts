@@ -1,17 +1,16 @@
 import { expect, spyOn, test } from "bun:test"
 import * as fs from "node:fs"
 import { join } from "node:path"
+import { allFamilies } from "@reefkv/engine"
 import { bytes, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { DigestTable } from "../../src/digest/DigestTable.ts"
-import { wholeFamily } from "../../src/digest/RangeChecker.ts"
-import { mismatched, noRows, taggedFamilies } from "../../src/digest/RangeDigest.ts"
 import { createFile, dataRole } from "../../src/info/storeFile.ts"
 import { OpsWriter } from "../../src/journal/opsCodec.ts"
 import { Draft, draftPath } from "../../src/worker/Draft.ts"
 import { FileServant } from "../../src/worker/workerProtocol.ts"
-import { writerStatements } from "../../src/worker/writerStatements.ts"
+import { TreeFile } from "../../src/trees/TreeFile.ts"
+import { rowsInFile } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const create = (file: string) => createFile(file, dataRole, "a".repeat(32))
@@ -26,7 +25,7 @@ test("a failed flush is answered although its draft cannot be deleted, and that 
       const path = join(yield* temporaryDirectory, "data.db")
       for (const file of [path, draftPath(path)]) create(file)
       const db = new Database(path)
-      const servant = new FileServant(db, path, writerStatements)
+      const servant = new FileServant(db, path)
       const piece = new OpsWriter()
       piece.put("default", bytes(1), bytes(1))
       const write = (ops: Uint8Array) => servant.answer({ id: 1, type: "write", ops, isFirst: true })
@@ -40,7 +39,7 @@ test("a failed flush is answered although its draft cannot be deleted, and that 
         }
       }
       const draft = new Database(draftPath(path))
-      expect(draft.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(0)
+      expect(rowsInFile(draft)).toBe(0)
       draft.close()
       expect(servant.answer({ id: 3, type: "copyNext" })).toMatchObject({ type: "done", hasMore: true })
       expect(fs.existsSync(draftPath(path))).toBe(false)
@@ -53,7 +52,7 @@ test("a failed flush is answered although its draft cannot be deleted, and that 
   ))
 
 const outdate = "INSERT OR REPLACE INTO store_info VALUES ('last_batch', '7')"
-const refuseRows = "CREATE TRIGGER refuse BEFORE INSERT ON cf_default BEGIN SELECT RAISE(ABORT, 'refused'); END"
+const refuseRows = "CREATE TRIGGER refuse BEFORE INSERT ON blocks BEGIN SELECT RAISE(ABORT, 'refused'); END"
 
 test.each([
   { problem: "is outdated", sql: outdate, first: "write" },
@@ -66,7 +65,7 @@ test.each([
       for (const file of [path, draftPath(path)]) create(file)
       new Database(draftPath(path)).exec(sql).close()
       const db = new Database(path)
-      const servant = new FileServant(db, path, writerStatements)
+      const servant = new FileServant(db, path)
       const [deletion, piece] = [new OpsWriter(), new OpsWriter()]
       deletion.deleteRange("default", bytes(2), bytes(3))
       piece.put("default", bytes(1), bytes(1))
@@ -83,7 +82,7 @@ test.each([
         expect(deletions).not.toHaveBeenCalled()
         expect(servant.answer({ id: 4, type: "copyNext" })).toMatchObject({ type: "failed", code: "EROFS" })
       }
-      expect(db.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(1)
+      expect(rowsInFile(db)).toBe(1)
       expect(servant.answer({ id: 5, type: "copyNext" })).toMatchObject({ type: "done", hasMore: true })
       expect(fs.existsSync(draftPath(path))).toBe(false)
       servant.close()
@@ -92,20 +91,18 @@ test.each([
   )
 )
 
-test("a draft that was left behind opens without digests, but not with a mismatch in any family", () =>
+test("a draft that was left behind opens, but not with a damaged range in any family", () =>
   runScoped(
     Effect.gen(function* () {
       const path = join(yield* temporaryDirectory, "data.db")
       create(path)
       const source = new Database(path)
-      for (const cf of [...taggedFamilies, undefined]) {
+      for (const cf of [...allFamilies, undefined]) {
         create(draftPath(path))
         const db = new Database(draftPath(path))
-        const table = new DigestTable(db, writerStatements())
-        if (cf === undefined) db.exec("DROP TRIGGER row_digest_outdated; DROP TABLE row_digest")
-        else table.put({ ...wholeFamily(cf), start: bytes(5), ...noRows, rows: mismatched })
+        if (cf !== undefined) new TreeFile(db).write([{ type: "damagedRange", cf, start: bytes(5), end: undefined }])
         db.close()
-        const draft = Draft.open(source, path, writerStatements(), true)
+        const draft = Draft.open(source, path, true)
         expect(draft !== undefined, `${cf}`).toBe(cf === undefined)
         draft?.close()
       }

@@ -12,6 +12,7 @@ import { ciOrHunt } from "../../../../scripts/sample.ts"
 import { Journal, readJournal } from "../../src/journal/Journal.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
+import { rowsInFile } from "../digestFiles.ts"
 import { newPath } from "../temporary.ts"
 
 // Keys that differ in their padding or in the highest bit of a word, and enough others for many leaves.
@@ -135,7 +136,7 @@ test("a large memtable from the journal is written with the next batch, although
       const engine = yield* makeSqliteEngine({ directory, checkpointWorker: false, tableBytes: 1_000 })
       yield* engine.write(new WriteBatch().put("default", bytes(5), bytes(5)), { sync: false })
       const db = new Database(join(directory, "data.db"), { readonly: true })
-      expect(db.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBe(5)
+      expect(rowsInFile(db)).toBe(5)
       db.close()
     })
   ))

@@ -10,6 +10,7 @@ import { LogSync } from "../../src/journal/LogSync.ts"
 import { sqliteRemains } from "../../src/salvage/data.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
 import { clearLimits, MemTableWriter } from "../../src/worker/MemTableWriter.ts"
+import { rowsInFile } from "../digestFiles.ts"
 import { newPath, temporaryDirectory } from "../temporary.ts"
 
 afterEach(() => mock.restore())
@@ -63,7 +64,7 @@ test("after a crash between two parts the journal has the rest, and without it t
       expect(syncsBefore).toBe(1)
 
       const file = new Database(join(whole, "data.db"))
-      expect(file.prepare("SELECT count(*) FROM cf_default").pluck().get()).toBeWithin(1, keys)
+      expect(rowsInFile(file)).toBeWithin(1, keys)
       file.close()
       expect(generationsIn((yield* open(whole)).latest)).toEqual(allOf(2))
 
@@ -110,7 +111,7 @@ test("after a failure between two parts all readers have whole states, and the m
 
 test.each([
   ["a part of its rows", {}],
-  ["a part of its range deletion", { rows: 8 }]
+  ["a part of its range deletion", { blocks: 8 }]
 ])("a flush that failed after its last commit loses no row if its retry is killed after %s", async (_, limits) => {
   using _limits = overrideLimits([[clearLimits, limits]])
   await runScoped(
@@ -119,7 +120,7 @@ test.each([
       const { commit, write } = MemTableWriter.prototype
       spyOn(MemTableWriter.prototype, "commit").mockImplementationOnce(function (this: MemTableWriter, lastBatch) {
         commit.call(this, lastBatch)
-        throw Object.assign(new Error("no space to resize the digests"), { code: "SQLITE_FULL" })
+        throw Object.assign(new Error("no space for the sync"), { code: "SQLITE_FULL" })
       })
       expect(yield* failureReason(engine.flush)).toBe("disk-full")
 

@@ -12,7 +12,7 @@ import { OpsWriter } from "../../src/journal/opsCodec.ts"
 import { NumberedMemTable } from "../../src/table/NumberedMemTable.ts"
 import { SqliteMemTables } from "../../src/table/SqliteMemTables.ts"
 import { FileServant, type Work, type WorkerAnswer } from "../../src/worker/workerProtocol.ts"
-import { writerStatements } from "../../src/worker/writerStatements.ts"
+import { rowsInFile } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const mib = 1024 * 1024
@@ -115,7 +115,7 @@ test("a commit fails if pieces of its memtable are missing, and does not count t
       const path = join(yield* temporaryDirectory, "data.db")
       createFile(path, dataRole, undefined)
       const db = new Database(path)
-      const servant = new FileServant(db, path, writerStatements)
+      const servant = new FileServant(db, path)
       const piece = (key: number) => {
         const writer = new OpsWriter()
         writer.put("default", bytes(key), bytes(key))
@@ -128,7 +128,7 @@ test("a commit fails if pieces of its memtable are missing, and does not count t
       expect(servant.answer({ id: 3, type: "write", ops: bytes(255), isFirst: false }).type).toBe("failed")
       expect(servant.answer({ id: 4, type: "write", ops: piece(2), isFirst: false }).type).toBe("failed")
       expect(commit(5, 5)).toBe("failed")
-      expect([lastBatch(), db.prepare("SELECT count(*) FROM cf_default").pluck().get()]).toEqual([undefined, 0])
+      expect([lastBatch(), rowsInFile(db)]).toEqual([undefined, 0])
       servant.answer({ id: 6, type: "write", ops: piece(1), isFirst: true })
       expect([commit(7, 6), lastBatch()]).toEqual(["done", "6"])
       servant.close()

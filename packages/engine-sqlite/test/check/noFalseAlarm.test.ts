@@ -1,4 +1,4 @@
-/** A healthy file always matches its digests. A false alarm would take a replica out of service. */
+/** A healthy file always passes its check. A false alarm would take a replica out of service. */
 
 import { expect, test } from "bun:test"
 import { join } from "node:path"
@@ -7,10 +7,9 @@ import { copyRunningStore, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
 import { seedRange } from "../../../../scripts/testSeed.ts"
-import { DigestedRows } from "../../src/digest/DigestedRows.ts"
 import { BulkLoad } from "../../src/directory/BulkLoad.ts"
-import { writerStatements } from "../../src/worker/writerStatements.ts"
-import { check, dataPath, flushAsOldRelease, keyOf, putRows, reclaimAll, withEngine, withSql } from "../digestFiles.ts"
+import { TreeFile } from "../../src/trees/TreeFile.ts"
+import { check, dataPath, keyOf, putRows, withEngine, withSql } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const run = (body) => runScoped(Effect.flatMap(temporaryDirectory, (directory) => Effect.gen(() => body(directory))))
@@ -43,7 +42,7 @@ const randomBatch = (random): WriteBatch => {
 
 const seeds = seedRange(Number(process.env.REEFKV_SEEDS ?? 4), { fixed: 1 })
 
-test.each(seeds)("random writes, splits of regions, kills and rollbacks raise no alarm, seed %d", (seed) =>
+test.each(seeds)("random writes and kills raise no alarm, seed %d", (seed) =>
   run(function* (root) {
     const random = randomOf(seed)
     let directory = join(root, "0")
@@ -51,8 +50,6 @@ test.each(seeds)("random writes, splits of regions, kills and rollbacks raise no
       const killed = random(2) === 0 ? join(root, String(life)) : undefined
       yield* withEngine(directory, function* (engine) {
         for (let step = 0; step < 10; step++) {
-          const boundaries = Array.from({ length: random(6) }, () => random(keys)).sort((a, b) => a - b)
-          engine.digests.setBoundaries(() => boundaries.map(keyOf))
           yield* engine.write(randomBatch(random), { sync: false })
           if (random(2) === 0) yield* engine.flush
           if (random(4) === 0) yield* engine.reclaim
@@ -62,12 +59,11 @@ test.each(seeds)("random writes, splits of regions, kills and rollbacks raise no
         if (killed !== undefined) copyRunningStore(directory, killed)
       })
       if (killed !== undefined) directory = killed
-      else if (random(3) === 0) flushAsOldRelease(directory, random(2) ? "last_batch" : "needed_batch", [random(keys)])
     }
   })
 )
 
-test("the digests of deleted rows are merged, so a queue leaves few behind", () =>
+test("a queue leaves no block behind", () =>
   run(function* (directory) {
     yield* withEngine(directory, function* (engine) {
       for (let from = 0; from < 12_000; from += 3_000) {
@@ -78,26 +74,17 @@ test("the digests of deleted rows are merged, so a queue leaves few behind", () 
       }
       expect(yield* check(engine)).toEqual([])
     })
-    expect(withSql(directory, (db) => db.prepare("SELECT count(*) FROM row_digest").pluck().get())).toBe(2)
-  }))
-
-test("an older release may continue an interrupted bulk load", () =>
-  run(function* (directory) {
-    const load = new BulkLoad(directory)
-    load.write((to) => to.write.put(keyOf(1), Buffer.from("loaded")))
-    load.commit()
-    load.close({ checkpoint: false })
-    withSql(directory, (db) => db.exec("DELETE FROM cf_write"))
-    expect(yield* withEngine(directory, (engine) => Effect.andThen(reclaimAll(engine), check(engine)))).toEqual([])
+    expect(withSql(directory, (db) => db.prepare("SELECT count(*) FROM blocks").pluck().get())).toBe(0)
   }))
 
 test("a bulk load that overwrites, deletes and rolls back raises no alarm", () =>
   run(function* (directory) {
     const load = new BulkLoad(directory)
+    const numberOf = (i: number) => ((i * 7) % 20 === 0 ? 5 : (i * 37) % 1_500)
     const fill = (text: string) =>
       load.write((to) => {
         for (let i = 0; i < 2_000; i++)
-          to.default.put(keyOf((i * 7) % 20 === 0 ? 5 : (i * 37) % 1_500), Buffer.from(text + i))
+          to.default.put(keyOf(numberOf(i)), Buffer.from(text + i))
       })
     fill("kept")
     load.commit()
@@ -111,25 +98,29 @@ test("a bulk load that overwrites, deletes and rolls back raises no alarm", () =
     load.commit()
     fill("discarded by the close")
     load.close({ checkpoint: true })
-    expect(
-      withSql(directory, (db) => db.prepare("SELECT sum FROM row_digest WHERE position = x''").pluck().get())
-    ).toBe(1)
+    const again = new BulkLoad(directory)
+    const loaded = again.write((to) => [...to.default.rowsFrom(keyOf(0))].map(([key, value]) => [key, value].map((bytes) => `${Buffer.from(bytes)}`)))
+    again.close({ checkpoint: true })
+    const model = new Map(Array.from({ length: 2_000 }, (_, i) => [numberOf(i), `again${i}`]))
+    const kept = [...model].filter(([n]) => n !== 37 && (n < 100 || n >= 900)).sort(([a], [b]) => a - b)
+    expect(loaded).toEqual(kept.map(([n, value]) => [`${keyOf(n)}`, value]))
     expect(yield* withEngine(directory, check)).toEqual([])
   }))
 
-test("a transaction that fails on a full disk leaves the digests as they were", () =>
+test("a transaction that fails on a full disk leaves the trees as they were", () =>
   run(function* (directory) {
     yield* withEngine(directory, (engine) => putRows(engine, "write", 0, 100, "open"))
     withSql(directory, (db) => {
-      const rows = new DigestedRows(db, writerStatements())
+      const trees = new TreeFile(db)
       db.pragma(`max_page_count = ${db.pragma("page_count", { simple: true })}`)
-      rows.digest.begin()
-      rows.delete("write", keyOf(1))
-      expect(() => rows.put("write", [keyOf(2), 1, new Uint8Array(100_000)])).toThrow("full")
-      rows.digest.rollback()
-      rows.digest.begin()
-      rows.delete("write", keyOf(3))
-      rows.digest.commit()
+      trees.begin()
+      trees.write([{ type: "delete", cf: "write", key: keyOf(1) }])
+      expect(() => trees.write([{ type: "put", cf: "write", key: keyOf(2), value: new Uint8Array(100_000) }])).toThrow("full")
+      trees.rollback()
+      trees.begin()
+      trees.write([{ type: "delete", cf: "write", key: keyOf(3) }])
+      trees.commit()
+      expect(trees.table.roots().totals("write").keys).toBe(99)
     })
     expect(yield* withEngine(directory, check)).toEqual([])
   }))
@@ -138,7 +129,7 @@ test("a viewer with an open transaction raises no alarm", () =>
   run(function* (directory) {
     yield* withEngine(directory, function* (engine) {
       const viewer = new Database(dataPath(directory), { readonly: true })
-      viewer.exec("BEGIN; SELECT count(*) FROM cf_write_readable")
+      viewer.exec("BEGIN; SELECT count(*) FROM blocks")
       for (const text of ["first", "second"]) {
         yield* Effect.andThen(putRows(engine, "write", 0, 2_000, text), engine.flush)
         expect(yield* check(engine)).toEqual([])

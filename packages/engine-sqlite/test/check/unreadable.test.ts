@@ -8,43 +8,28 @@ import { verifyRows, WriteBatch } from "@reefkv/engine"
 import { failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
-import { DigestedRows } from "../../src/digest/DigestedRows.ts"
-import { restartWal } from "../../src/file/WriteAheadLog.ts"
-import { RowSeeks } from "../../src/reads/RowSeeks.ts"
+import { TreeTable } from "../../src/trees/TreeTable.ts"
 import {
+  allKeys,
   check,
   dataPath,
-  flushAsOldRelease,
   keyOf,
-  loseWrite,
+  lostRows,
   pageBytes,
   putRows,
   rangesOf,
   reclaimAll,
   withEngine,
-  withSql
 } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
 const run = (body) => () =>
   runScoped(Effect.flatMap(temporaryDirectory, (directory) => Effect.gen(() => body(directory))))
 const write = (engine, batch) => engine.write(batch, { sync: false })
-const withRegions = (directory: string, use, options = {}) =>
-  withEngine(
-    directory,
-    (engine) => {
-      engine.digests.setBoundaries(() => [300, 600, 900].map(keyOf))
-      return use(engine)
-    },
-    options
-  )
 const fill = (directory: string) =>
-  withRegions(directory, (engine) => putRows(engine, "write", 0, 1_200, "the first value"))
-const second = "write key000300..key000600"
+  withEngine(directory, (engine) => putRows(engine, "write", 0, 1_200, "the first value"))
 const listed = (engine) =>
   engine.digests.mismatches().map((error) => `${rangesOf([error])}${error.isUnreadable ? " unreadable" : ""}`)
-const marksIn = (directory: string) =>
-  withSql(directory, (db) => db.prepare("SELECT count(*) FROM row_digest WHERE rows < 0").pluck().get())
 const sqliteError = (code: string) => Object.assign(new Error("a failed read"), { code })
 
 /** Makes the leaf that has row `n` unreadable, and returns a function that restores it. */
@@ -70,81 +55,23 @@ test.each([false, true])("an unreadable range is listed until a check passes (wo
       expect(
         yield* Effect.flip(Effect.try({ try: () => engine.latest.get("write", keyOf(450)), catch: (e) => e }))
       ).toMatchObject({ reason: "corrupt", isUnreadable: true })
-      yield* Effect.andThen(putRows(engine, "write", 599, 600, "meanwhile"), engine.flush)
-      yield* check(engine, { range: { start: keyOf(400), end: keyOf(410) } })
-      expect(listed(engine)).toEqual([`${second} unreadable`])
+      yield* Effect.andThen(putRows(engine, "write", 899, 900, "meanwhile"), engine.flush)
+      yield* check(engine, { range: { start: keyOf(450), end: keyOf(451) } })
+      expect(listed(engine)).toEqual([expect.stringMatching(/^write key.*key.* unreadable$/)])
+      expect(lostRows(engine, "write", 1_200).length).toBeWithin(1, 300)
       restore()
       expect([yield* check(engine), listed(engine)]).toEqual([[], []])
     }
-    yield* withRegions(directory, use, { checkpointWorker })
-    expect(marksIn(directory)).toBe(0)
+    yield* withEngine(directory, use, { checkpointWorker })
   })()
 )
 
-test(
-  "a lost write in a range that was unreadable is still found, and stays",
+test("a page that stays unreadable is deleted by a rebuild",
   run(function* (directory) {
     yield* fill(directory)
-    const before = readFileSync(dataPath(directory))
-    yield* withRegions(directory, (engine) => putRows(engine, "write", 590, 591, "the later value"))
-    loseWrite(directory, before, "the later value-590-")
-    const restore = breakPage(directory)
-    yield* withRegions(directory, function* (engine) {
-      yield* check(engine)
-      yield* Effect.andThen(putRows(engine, "write", 590, 591, "overwritten"), engine.flush)
-      restore()
-      yield* check(engine)
-      expect(listed(engine)).toEqual([second])
-      yield* check(engine)
-      yield* putRows(engine, "write", 0, 1, "stores the mark")
-    })
-    expect(marksIn(directory)).toBe(1)
-  })
-)
-
-test(
-  "a split that cannot read its range keeps the digest",
-  run(function* (directory) {
-    yield* fill(directory)
-    const restore = breakPage(directory)
-    yield* withEngine(directory, function* (engine) {
-      engine.digests.setBoundaries(() => [300, 500, 600].map(keyOf))
-      yield* Effect.andThen(putRows(engine, "write", 599, 600, "meanwhile"), engine.flush)
-      expect(listed(engine)).toEqual([`${second} unreadable`])
-    })
-    restore()
-    expect([marksIn(directory), yield* withEngine(directory, check)]).toEqual([0, []])
-  })
-)
-
-test(
-  "first digests leave out an unreadable range, and cover it after a check has read it",
-  run(function* (directory) {
-    yield* fill(directory)
-    flushAsOldRelease(directory, "last_batch", [1])
-    const restore = breakPage(directory)
-    yield* withRegions(directory, function* (engine) {
-      yield* reclaimAll(engine)
-      expect(listed(engine)).toEqual(["write .. unreadable"])
-      expect(yield* check(engine, { families: ["write"] })).toHaveLength(1)
-      restore()
-      expect([yield* check(engine), listed(engine)]).toEqual([[], []])
-      // The writer has cached the zeros, which it would not do after a failed read. A commit on another connection
-      // empties that cache.
-      withSql(directory, restartWal)
-      yield* reclaimAll(engine)
-    })
-    expect(marksIn(directory)).toBe(0)
-  })
-)
-
-test.each([false, true])("a page that stays unreadable is deleted by a rebuild (old file: %p)", (isOld) =>
-  run(function* (directory) {
-    yield* fill(directory)
-    if (isOld) flushAsOldRelease(directory, "last_batch", [1])
     breakPage(directory)
     const { ino } = statSync(dataPath(directory))
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* Effect.andThen(reclaimAll(engine), check(engine))
       for (const { range } of engine.digests.mismatches()) {
         const batch = new WriteBatch()
@@ -159,14 +86,14 @@ test.each([false, true])("a page that stays unreadable is deleted by a rebuild (
       expect([yield* check(engine), listed(engine)]).toEqual([[], []])
       yield* engine.checkPages
     })
-  })()
+  })
 )
 
 test(
   "a check of pages that could not read a page is not remembered",
   run(function* (directory) {
     yield* fill(directory)
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       const { pragma } = Database.prototype
       const spy = spyOn(Database.prototype, "pragma").mockImplementation(function (text, options) {
         const failed = "*** in database main ***\nTree 5 page 9: unable to get the page. error code=8458"
@@ -187,8 +114,8 @@ test(
   run(function* (directory) {
     yield* fill(directory)
     const restore = breakPage(directory)
-    yield* withRegions(directory, function* (engine) {
-      using put = spyOn(DigestedRows.prototype, "put").mockImplementationOnce(() => {
+    yield* withEngine(directory, function* (engine) {
+      using put = spyOn(TreeTable.prototype, "writeRoots").mockImplementationOnce(() => {
         throw sqliteError("SQLITE_CORRUPT")
       })
       yield* Effect.andThen(putRows(engine, "write", 0, 1, "second"), engine.flush)
@@ -198,7 +125,7 @@ test(
       expect(yield* failureReason(putRows(engine, "write", 0, 1, "refused"))).toBe("corrupt")
     })
     restore()
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       yield* engine.flush
       expect(Buffer.from(engine.latest.get("write", keyOf(450))).toString()).toBe("third-450-")
       expect(yield* check(engine)).toEqual([])
@@ -235,10 +162,10 @@ test(
   "a snapshot whose transaction SQLite has ended after an I/O error fails, and does not see later writes",
   run(function* (directory) {
     yield* fill(directory)
-    yield* withRegions(directory, function* (engine) {
+    yield* withEngine(directory, function* (engine) {
       const snapshot = yield* engine.snapshot
       for (const view of [snapshot, engine.latest]) {
-        using _ = spyOn(RowSeeks.prototype, "one").mockImplementationOnce(function () {
+        using _ = spyOn(TreeTable.prototype, "read").mockImplementationOnce(function () {
           this.db.exec("ROLLBACK")
           throw sqliteError("SQLITE_IOERR_READ")
         })
@@ -251,23 +178,16 @@ test(
   })
 )
 
-test.each([false, true])("one unreadable digest of three regions loses its middle first (refilled: %p)", (refills) =>
+test(
+  "a range delete passes an unreadable page that no check has seen, and a copy then repairs the file",
   run(function* (directory) {
-    yield* withEngine(directory, (engine) => putRows(engine, "write", 0, 900, "the first value"))
-    breakPage(directory, 0)
-    const { ino } = statSync(dataPath(directory))
-    yield* withRegions(directory, function* (engine) {
-      expect(yield* check(engine)).toEqual(["write .."])
-      yield* write(engine, new WriteBatch().deleteRange("write", keyOf(300), keyOf(600)))
-      if (refills) yield* putRows(engine, "write", 450, 451, "a new replica")
-      yield* Effect.andThen(engine.flush, check(engine))
-      const others = new WriteBatch().deleteRange("write", new Uint8Array(0), keyOf(300))
-      yield* write(engine, others.deleteFrom("write", keyOf(600)))
-      expect(listed(engine)).toEqual(refills ? [`${second} unreadable`] : [])
-      if (refills) yield* write(engine, new WriteBatch().deleteRange("write", keyOf(300), keyOf(600)))
-      yield* Effect.andThen(reclaimAll(engine), engine.flush)
-      expect(statSync(dataPath(directory)).ino).not.toBe(ino)
-      expect(yield* check(engine)).toEqual([])
+    yield* fill(directory)
+    breakPage(directory)
+    yield* withEngine(directory, function* (engine) {
+      yield* write(engine, new WriteBatch().deleteRange("write", keyOf(100), keyOf(800)))
+      yield* Effect.andThen(engine.flush, reclaimAll(engine))
+      expect([yield* check(engine), engine.approximateSize(allKeys).keys]).toEqual([[], 500])
+      yield* engine.checkPages
     })
-  })()
+  })
 )
