@@ -13,12 +13,12 @@ import { Cause, Effect, Exit } from "effect"
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { BlockCache } from "../src/blocks/BlockCache.ts"
 import { TreeReader } from "../src/blocks/TreeReader.ts"
-import { TreeTable } from "../src/trees/TreeTable.ts"
 import { createFile, dataRole, type FileRole, raftRole } from "../src/info/storeFile.ts"
 import { migrationsOf } from "../src/schema/migrations.ts"
 import { dataVersions, raftVersions } from "../src/schema/versions.ts"
 import type { SqliteStore } from "../src/store/store.ts"
 import { makeSqliteRaftLog, makeSqliteStore } from "../src/store/store.ts"
+import { TreeTable } from "../src/trees/TreeTable.ts"
 import { newPath } from "./temporary.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -74,7 +74,10 @@ export const lostRows = (engine, cf, count: number, errors = engine.digests.mism
     }
   }
   const lost = numbers.filter(fails)
-  assert.deepEqual(lost, numbers.filter((n) => errors.some((error) => error.cf === cf && isIn(n, error.range))))
+  assert.deepEqual(
+    lost,
+    numbers.filter((n) => errors.some((error) => error.cf === cf && isIn(n, error.range)))
+  )
   return lost
 }
 

@@ -83,8 +83,7 @@ test("a bulk load that overwrites, deletes and rolls back raises no alarm", () =
     const numberOf = (i: number) => ((i * 7) % 20 === 0 ? 5 : (i * 37) % 1_500)
     const fill = (text: string) =>
       load.write((to) => {
-        for (let i = 0; i < 2_000; i++)
-          to.default.put(keyOf(numberOf(i)), Buffer.from(text + i))
+        for (let i = 0; i < 2_000; i++) to.default.put(keyOf(numberOf(i)), Buffer.from(text + i))
       })
     fill("kept")
     load.commit()
@@ -99,7 +98,9 @@ test("a bulk load that overwrites, deletes and rolls back raises no alarm", () =
     fill("discarded by the close")
     load.close({ checkpoint: true })
     const again = new BulkLoad(directory)
-    const loaded = again.write((to) => [...to.default.rowsFrom(keyOf(0))].map(([key, value]) => [key, value].map((bytes) => `${Buffer.from(bytes)}`)))
+    const loaded = again.write((to) =>
+      [...to.default.rowsFrom(keyOf(0))].map(([key, value]) => [key, value].map((bytes) => `${Buffer.from(bytes)}`))
+    )
     again.close({ checkpoint: true })
     const model = new Map(Array.from({ length: 2_000 }, (_, i) => [numberOf(i), `again${i}`]))
     const kept = [...model].filter(([n]) => n !== 37 && (n < 100 || n >= 900)).sort(([a], [b]) => a - b)
@@ -115,7 +116,9 @@ test("a transaction that fails on a full disk leaves the trees as they were", ()
       db.pragma(`max_page_count = ${db.pragma("page_count", { simple: true })}`)
       trees.begin()
       trees.write([{ type: "delete", cf: "write", key: keyOf(1) }])
-      expect(() => trees.write([{ type: "put", cf: "write", key: keyOf(2), value: new Uint8Array(100_000) }])).toThrow("full")
+      expect(() => trees.write([{ type: "put", cf: "write", key: keyOf(2), value: new Uint8Array(100_000) }])).toThrow(
+        "full"
+      )
       trees.rollback()
       trees.begin()
       trees.write([{ type: "delete", cf: "write", key: keyOf(3) }])

@@ -19,7 +19,7 @@ import {
   putRows,
   rangesOf,
   reclaimAll,
-  withEngine,
+  withEngine
 } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
@@ -66,7 +66,8 @@ test.each([false, true])("an unreadable range is listed until a check passes (wo
   })()
 )
 
-test("a page that stays unreadable is deleted by a rebuild",
+test(
+  "a page that stays unreadable is deleted by a rebuild",
   run(function* (directory) {
     yield* fill(directory)
     breakPage(directory)

@@ -85,5 +85,4 @@ test("a failed check before a VACUUM reaches the store, and the space returns af
         expect(statSync(dataPath(directory)).size).toBeLessThan(1_000_000)
       })
     })
-  )
-)
+  ))

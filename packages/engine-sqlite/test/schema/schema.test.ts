@@ -114,7 +114,13 @@ test("a schema with more than the definitions can write is refused", () => {
 })
 
 test("each read of rows searches an index and sorts nothing", () => {
-  const reads = [statements.readBlock(), statements.readBlocks(), statements.blocksAbove(), statements.readEntries(), statements.entryHeads()]
+  const reads = [
+    statements.readBlock(),
+    statements.readBlocks(),
+    statements.blocksAbove(),
+    statements.readEntries(),
+    statements.entryHeads()
+  ]
   const [dataDb, raftDb] = [dataRole, raftRole].map((role) => created(role))
   for (const text of reads) {
     const explain = (text.includes("raft_entry") ? raftDb : dataDb).prepare(`EXPLAIN QUERY PLAN ${text}`)

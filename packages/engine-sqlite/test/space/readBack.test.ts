@@ -410,7 +410,10 @@ test("a checked copy is checked again after a step has copied rows", () =>
         start()
       })
       yield* engine.reclaim
-      expect([inodeOf(directory), warnings]).toEqual([inode, [expect.stringContaining("the rows of write are damaged")]])
+      expect([inodeOf(directory), warnings]).toEqual([
+        inode,
+        [expect.stringContaining("the rows of write are damaged")]
+      ])
     })
   }))
 
