@@ -4,6 +4,7 @@ import { join } from "node:path"
 import { upgradeDirectory } from "@reefkv/embedded/tools"
 import { directoryBytes } from "@reefkv/node/testing"
 import { Effect } from "effect"
+import { engineFactory } from "../../../packages/engine-rocksdb/src/index.ts"
 import { awaitCluster } from "../../../packages/reefkv/src/cluster/openNode.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
@@ -44,6 +45,11 @@ test("a store on another engine gets its higher format by the same step", async 
   const before = directoryBytes(directory)
   expect(await ctl("unsafe", "resume-replicas", "--data-dir", directory)).toContain("reefkv ctl upgrade")
   expect(directoryBytes(directory)).toEqual(before)
+  const whileLocked = Effect.andThen(
+    engineFactory.peek(directory),
+    Effect.promise(() => ctl("upgrade", directory))
+  )
+  expect(await Effect.runPromise(Effect.scoped(whileLocked))).toContain("has this directory open")
   expect(await ctl("upgrade", directory)).toContain("is upgraded")
   expect(await Bun.file(join(directory, "format")).text()).toBe("4\n")
 })

@@ -11,6 +11,7 @@ import { basename, join } from "node:path"
 import { ensureFile, messageOf } from "@reefkv/base"
 import { assumeMarker, EngineError, hasEarlierFormat, raiseFormat, readMarkerFile } from "@reefkv/engine"
 import { Clock, Effect, Result } from "effect"
+import { builtIn } from "../engines/builtIn.ts"
 import { guestIds, isOfEarlierRelease } from "./guestFiles.ts"
 import { isOutdated, mayHaveRows } from "./isOutdated.ts"
 import { partFolders } from "./partFolders.ts"
@@ -52,15 +53,20 @@ const refuseEarlierGuests = Effect.fnUntraced(function* (directory: string) {
   return yield* new EngineError({ reason: "locked", message, path: directory })
 })
 
-/** Takes the lock of a store on RocksDB or on a custom engine, without loading that engine. */
+/** Locks a store on RocksDB or on a custom engine until the scope closes. A custom engine is not loaded for that. */
 const lockOtherEngine = Effect.fnUntraced(function* (folder: string) {
-  const { takeMarkedLock } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/embedded"))
-  const take = () =>
-    takeMarkedLock(
-      join(folder, readMarkerFile(folder) === "rocksdb" ? "store.lock" : "data.lock"),
-      join(folder, "engine")
+  if ((yield* attempt(folder, () => readMarkerFile(folder))) === "rocksdb") {
+    const { engineFactory } = yield* Effect.mapError(
+      builtIn.rocksdb,
+      ({ message }) => new EngineError({ reason: "io", message, path: folder })
     )
-  yield* Effect.acquireRelease(attempt(folder, take), (lock) => Effect.sync(lock.abandon))
+    return void (yield* engineFactory.peek?.(folder) ?? Effect.void)
+  }
+  const { takeMarkedLock } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/embedded"))
+  yield* Effect.acquireRelease(
+    attempt(folder, () => takeMarkedLock(join(folder, "data.lock"), join(folder, "engine"))),
+    (lock) => Effect.sync(lock.abandon)
+  )
 })
 
 /** Returns the function that reports each step. `share` is between 0 and 1. */
