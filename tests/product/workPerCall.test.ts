@@ -28,14 +28,14 @@ import { useVirtualTime } from "./virtualTime.ts"
  * sends, or a process that shares a directory, where `ts` asks the scheduler for a timestamp.
  */
 const expected = {
-  get: { statements: 2, syncs: 0, requests: "read", network: "read" },
-  getBy: { statements: 3, syncs: 0, requests: "read", network: "read" },
-  search: { statements: 3, syncs: 0, requests: "read", network: "read" },
-  insert: { statements: 2, syncs: 1, requests: "prewrite", network: "prewrite" },
-  update: { statements: 2, syncs: 1, requests: "read prewrite", network: "read prewrite" },
-  transaction: { statements: 2, syncs: 1, requests: "read read read prewrite", network: "read get get prewrite" },
+  get: { statements: 0, syncs: 0, requests: "read", network: "read" },
+  getBy: { statements: 0, syncs: 0, requests: "read", network: "read" },
+  search: { statements: 1, syncs: 0, requests: "read", network: "read" },
+  insert: { statements: 0, syncs: 1, requests: "prewrite", network: "prewrite" },
+  update: { statements: 0, syncs: 1, requests: "read prewrite", network: "read prewrite" },
+  transaction: { statements: 0, syncs: 1, requests: "read read read prewrite", network: "read get get prewrite" },
   send: { statements: 0, syncs: 1, requests: "prewrite", network: "ts prewrite" },
-  job: { statements: 5, syncs: 1, requests: "read read prewrite", network: "read prewrite" }
+  job: { statements: 0, syncs: 1, requests: "read read prewrite", network: "read prewrite" }
 }
 
 type Name = keyof typeof expected
@@ -62,7 +62,7 @@ const majorityOf = (values: ReadonlyArray<unknown>): unknown =>
 
 /**
  * Returns the work that most repetitions of each call do. The first also reads the catalog, and periodic requests can
- * fall into another. Each uses other rows, so none is in a cache. `takeWork` returns the work since its last call.
+ * fall into another. Each uses other rows, so only their blocks can be in a cache. `takeWork` returns the work since its last call.
  */
 const workOfCalls = async (db: Database, takeWork: () => Promise<unknown>) => {
   const work: Partial<Record<Name, unknown>> = {}

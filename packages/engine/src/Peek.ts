@@ -15,11 +15,6 @@ export interface Peek {
    */
   readonly getConstant: (cf: ColumnFamily, key: Uint8Array) => Uint8Array | undefined
   readonly isEmpty: () => boolean
-  /**
-   * Throws "corrupt" if a record that was not found may have been lost to corruption. Call it before refusing a
-   * directory, or treating it as new, because a record is missing.
-   */
-  readonly confirmAbsences?: () => void
 }
 
 /** The Peek of a directory that does not exist or has no data yet. */

@@ -62,7 +62,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "storage/feed/FeedStream.messageBytesMax": ["total", "watches", "live-queries", "sql"],
   "storage/backup/LongValues.bytesMax": ["total", "incremental-backup"],
   "storage/backup/readBlock.blockBytes": ["total", "backup"],
-  "engine-sqlite/reads/PackedRows.packedValueBytesMax": ["value", "lists"],
+  "engine-sqlite/blocks/pack.packedBytesMax": ["value", "lists"],
   "backup/base/dataFile.pageBytesMin": ["total", "backup"],
   "backup/common/Batch.batchItemsMax": ["rows", "backup", "restore"],
   // The pages of a base backup are smaller than a batch, so only the replay of a log fills one.

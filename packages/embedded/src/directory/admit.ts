@@ -1,7 +1,7 @@
 /** Decides whether a directory can be opened, and how, before any of its files is changed. */
 
 import type { KvError } from "@reefkv/client"
-import { peekIdent, readEngine } from "@reefkv/core"
+import { peekIdent } from "@reefkv/core"
 import type { EngineError } from "@reefkv/engine"
 import { admitScheduler, type SchedulerError } from "@reefkv/scheduler"
 import { Effect, type Scope } from "effect"
@@ -29,7 +29,6 @@ export const admit = Effect.fnUntraced(function* (
   }
   const { bootstrapped, clusterId } = yield* admitScheduler(peeks.scheduler)
   if (ident === undefined) {
-    yield* readEngine(() => peeks.store.confirmAbsences?.())
     if (bootstrapped) return yield* refuse(`the data of its folder "store" is missing; ${putBack}`)
     if (peeks.store.isEmpty()) return "V2"
     return yield* refuse('its folder "store" holds data that no store wrote; choose another directory')

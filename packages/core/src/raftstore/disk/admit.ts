@@ -24,10 +24,7 @@ export const admitStore = Effect.fnUntraced(function* (
   apiVersion: ApiVersion
 ): Effect.fn.Return<void, EngineError | SchedulerError | BootstrapError> {
   const known = yield* peekIdent(peek)
-  if (known === undefined) {
-    yield* readEngine(() => peek.confirmAbsences?.())
-    if (yield* readEngine(peek.isEmpty)) return
-  }
+  if (known === undefined && (yield* readEngine(peek.isEmpty))) return
   yield* checkIdent(known, peek.isEmpty, scheduler, apiVersion)
   // Probe whether the scheduler would accept this store. It refuses a removed store, a second process of the same
   // store, and an address that a running store uses.
