@@ -91,9 +91,10 @@ const progressIn = (page: Buffer | undefined): number | undefined => {
   if (page?.[0] !== indexLeaf) return undefined
   const rows = new Map<string, string>()
   for (let i = 0; i < page.readUInt16BE(3) && 10 + 2 * i <= pageBytes; i++) {
-    // A row is two short texts, so its length, the length of its header and the two types take one byte each.
+    // In a row of two short texts, its length, the length of its header and the two types take one byte each. The roots
+    // are longer, and are skipped.
     const cell = page.subarray(page.readUInt16BE(8 + 2 * i))
-    if (cell[1] !== 3) return undefined
+    if (cell[0]! >= 0x80 || cell[1] !== 3) continue
     const valueAt = 4 + (((cell[2] ?? 0) - 13) >> 1)
     rows.set(cell.toString("latin1", 4, valueAt), cell.toString("latin1", valueAt, 1 + (cell[0] ?? 0)))
   }
@@ -101,8 +102,7 @@ const progressIn = (page: Buffer | undefined): number | undefined => {
 }
 
 /**
- * Returns the commit counter in a page of `store_info`, or undefined if the page belongs to another table. Unlike
- * `progressIn`, it skips long rows instead of giving up.
+ * Returns the commit counter in a page of `store_info`, or undefined if the page belongs to another table.
  */
 const counterIn = (page: Buffer | undefined): CommitCounter | undefined => {
   if (page?.[0] !== indexLeaf) return undefined
