@@ -1,5 +1,6 @@
 /** Tiny limits, with which a few kilobytes of data reach every kind of flush, journal switch and shrink. */
 import { overrideLimits, pick, type Random } from "@reefkv/engine/testing"
+import { blockLimits } from "./blocks/Block.ts"
 import type { SqliteOptions } from "./contract/options.ts"
 import { spaceLimits } from "./file/fileSpace.ts"
 import { shrinkLimits } from "./space/DataReclaimer.ts"
@@ -25,6 +26,7 @@ export const tinySqliteOptions = (random: Random): Omit<SqliteOptions, "director
 /** Lowers the limits that are no options, until the result is disposed of. A worker thread keeps its usual limits. */
 export const lowerSqliteLimits = (random: Random): Disposable =>
   overrideLimits([
+    [blockLimits, { bytes: pick(random, [400, 4_056]), valueBytes: pick(random, [64, 128]) }],
     [flushLimits, { pieceBytes: pick(random, [256, 4_096, 65_536]) }],
     [clearLimits, { blocks: pick(random, [1, 4, 2_048]) }],
     [

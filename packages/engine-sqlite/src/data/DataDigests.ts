@@ -1,6 +1,6 @@
 /**
- * Implements `Digests`. It sends checks to the worker, and remembers the damage that checks, flushes and copies find:
- * ranges whose block does not match its parent, and unreadable ranges. The list is kept only in memory, because the
+ * Implements `Digests`. It sends checks to the worker, and remembers the damage that reads, checks, flushes and copies
+ * find: ranges whose block does not match its parent, and unreadable ranges. The list is kept only in memory, because the
  * trees show the same damage after a restart.
  *
  * The file can still have a mismatch in a range that a memtable has deleted, for example the range of a replaced

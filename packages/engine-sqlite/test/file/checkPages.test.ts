@@ -9,7 +9,7 @@ import { temporaryDirectory } from "../temporary.ts"
 
 const pageBytes = 4_096
 
-test("a file whose page has lost a row is not rewritten, which would hide the loss", () =>
+test("a file whose page no longer lists its block is not rewritten, so that a salvage can still find it", () =>
   runScoped(
     Effect.gen(function* () {
       const directory = yield* temporaryDirectory
@@ -26,7 +26,7 @@ test("a file whose page has lost a row is not rewritten, which would hide the lo
       const path = join(directory, "data.db")
       const file = readFileSync(path)
       // The count of rows in the page's header.
-      file.writeUInt16BE(1, Math.floor(file.indexOf("first row") / pageBytes) * pageBytes + 3)
+      file.writeUInt16BE(0, Math.floor(file.indexOf("first row") / pageBytes) * pageBytes + 3)
       writeFileSync(path, file)
 
       const { engine } = yield* makeSqliteStore({ directory })

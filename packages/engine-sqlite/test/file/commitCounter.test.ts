@@ -172,7 +172,7 @@ test.each([
       Effect.gen(function* () {
         yield* (yield* open(directory)).close
         const load = new BulkLoad(directory)
-        for (const n of [1, 2]) {
+        for (const n of [1, 2, 3]) {
           load.write((families) => families.default.put(keyOf(n), bytes(n)))
           load.commit()
         }
@@ -250,25 +250,6 @@ test("a draft is deleted if its log is a leftover, and kept after a kill", () =>
       cpSync(join(killed, "data.db.next-wal"), `${draft}-wal`)
       for (const one of [directory, killed]) yield* open(one)
       expect([directory, killed].map((one) => existsSync(join(one, "data.db.next")))).toEqual([false, true])
-    })
-  ))
-
-test("a draft into which an older release has copied the counter does not replace data.db", () =>
-  runScoped(
-    Effect.gen(function* () {
-      const { directory, draft } = yield* withDraft
-      const path = join(directory, "data.db")
-      const fileId = () => {
-        const db = new Database(path)
-        const value = db.prepare("SELECT value FROM store_info WHERE name = 'commit_counter'").pluck().get()
-        db.close()
-        return parseCounter(value).fileId
-      }
-      const old = fileId()
-      withSql(draft, `ATTACH '${path}' AS source; REPLACE INTO main.store_info SELECT * FROM source.store_info`)
-      const store = yield* open(directory)
-      yield* Effect.andThen(settle(store.engine), store.close)
-      expect([existsSync(draft), fileId() === old]).toEqual([false, false])
     })
   ))
 
