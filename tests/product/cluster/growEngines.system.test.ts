@@ -13,6 +13,7 @@ import { open } from "../../../packages/reefkv/src/index.ts"
 import { huntTest } from "../../../scripts/sample.ts"
 import { pairsIn, unpack } from "../releases/archives.ts"
 import { rawPairs } from "../releases/sample.ts"
+import { upgraded } from "../releases/upgraded.ts"
 
 const logEngine = join(import.meta.dir, "../../../examples/engine/logEngine.ts")
 const timeoutMs = 180_000
@@ -122,7 +123,7 @@ test(
   async () => {
     using files = await unpack("306224a8/embedded-closed")
     const directory = join(files.directory, "converted")
-    await convert(join(files.directory, "store"), directory, "rocksdb")
+    await convert(await upgraded(join(files.directory, "store")), directory, "rocksdb")
     expect(await withNode(directory, freeAddresses(1)[0], "rocksdb", pairsIn)).toEqual(rawPairs)
   },
   timeoutMs

@@ -4,6 +4,8 @@ import { plannedFailure } from "./app/jobCalls.ts"
 
 export const isPlanned = ({ error, field, message, queue, type }) => {
   if (type === "job-failed" || type === "job-dead") return error.message === plannedFailure || queue === "imports"
+  // Most lives begin with the directory of an earlier release.
+  if (type === "upgrade-progress") return true
   // Only this queue has messages that end their process.
   if (type === "job-suspected") return queue === "imports"
   // A new version can search before its first write has added the index.

@@ -247,6 +247,22 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
   )
 
   test(
+    "an owner does not yield to a guest of the release with the option backup, which could not open the files",
+    async () => {
+      using folder = newFolder()
+      const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
+      await using owner = await today.open(directory, patient)
+      forgetOpenDirectories()
+      await using guest = await (await codeOf(version)).open(directory, { backup: { to }, ...patient })
+      for (let visits = 1n; visits <= 20n; visits++) {
+        await guest.backupStatus()
+        expect([await guest.add(["visits"], 1n), owner.raw.embedded.isOwner()]).toEqual([visits, true])
+      }
+    },
+    timeoutMs
+  )
+
+  test(
     "a directory that has served behind its archive in the release keeps serving, and one that has not is refused",
     async () => {
       using folder = newFolder()

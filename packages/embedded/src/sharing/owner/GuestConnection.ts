@@ -23,6 +23,7 @@ import {
   tikvpb
 } from "@reefkv/wire"
 import { Effect, Result } from "effect"
+import { isOfEarlierRelease } from "../../directory/guestFiles.ts"
 import type { HostedPart } from "../../host/Host.ts"
 import { type GuestTicket, noDeadline } from "../../inProcess/InProcessLane.ts"
 import { askPd, isPdMethod } from "../protocol/forwardedPd.ts"
@@ -230,7 +231,9 @@ export class GuestConnection {
     const [method, args] = decodeJson<SchedulerRequest>(frame.body)
     if (!isPdMethod(method)) throw new Error(`there is no method ${method}`)
     // A guest without the option asks only for a catch-up. One with the option asks for the status twice a second.
-    if (method === "askBackupWriter" && args[0] !== "catch-up") this.owner.onBackupWanted()
+    // A guest of 0.14 could not open the upgraded files, so the owner does not yield to it.
+    if (method === "askBackupWriter" && args[0] !== "catch-up" && !isOfEarlierRelease(this.id ?? ""))
+      this.owner.onBackupWanted()
     const reply = (value: unknown) => void this.link.send(Kind.reply, frame.part, frame.id, encodeJson(value))
     const ask = () =>
       this.owner.fork(
