@@ -151,7 +151,9 @@ describe("a corrupt data file", () => {
       await store!.restart().catch(() => {})
       const { code, stderr } = await store!.process.awaitEnd()
       expect(code).toBe(1)
-      expect(stderr).toMatch(/^error: \S+\/data\.db: .*SQLITE_CORRUPT\); restore the store from its peers: /m)
+      expect(stderr).toMatch(
+        /^error: \S+\/data\.db: [^;]*cannot be read [^;]*; [^;]*If the error returns, restore the store from its peers: /m
+      )
       expect(stderr).not.toMatch(/^\s+at /m)
     },
     testTimeoutMs

@@ -110,30 +110,35 @@ test("a read that meets a misplaced page halts only the replica of its region, a
   })
 }, 240_000)
 
-test.each([
-  ["store", "later value", "do not match their checksums"],
-  ["scheduler", "scheduler/tso-window", "in the scheduler's records"]
-])(
-  "an embedded database reports an outdated page of its %s without a call, and keeps serving",
-  async (part, text, report) => {
-    const directory = join(root, part)
-    const file = join(directory, part, "data.db")
-    const write = async (value: string) => {
-      await using kv = await open({ directory })
-      await kv.put("city/delft", value)
-    }
-    await write("first value")
-    const earlier = readFileSync(file)
-    await write("later value")
-    losePage(file, earlier, text)
+/** Returns the directory of an embedded database in which the leaf with `text` is outdated. */
+const withLostWrite = async (part: "store" | "scheduler", text: string): Promise<string> => {
+  const directory = join(root, part)
+  const file = join(directory, part, "data.db")
+  const write = async (value: string) => {
+    await using kv = await open({ directory })
+    await kv.put("city/delft", value)
+  }
+  await write("first value")
+  const earlier = readFileSync(file)
+  await write("later value")
+  losePage(file, earlier, text)
+  return directory
+}
+const advice = "the store has no other replica, so restore a backup"
 
-    const reports: Array<string> = []
-    await using kv = await open({ directory, onDamage: (message) => reports.push(message) })
-    await awaitCondition("the report", async () => reports[0])
-    expect(reports[0]).toContain(report)
-    expect(reports[0]).toContain("the store has no other replica, so restore a backup")
-    await kv.transaction((txn) => txn.put("city/gouda", "Gouda"))
-    expect(reports).toHaveLength(1)
-  },
-  120_000
-)
+test("an embedded database reports an outdated page of its store without a call, and keeps serving", async () => {
+  const directory = await withLostWrite("store", "later value")
+  const reports: Array<string> = []
+  await using kv = await open({ directory, onDamage: (message) => reports.push(message) })
+  await awaitCondition("the report", async () => reports[0])
+  expect(reports[0]).toContain("do not match their checksums")
+  expect(reports[0]).toContain(advice)
+  await kv.transaction((txn) => txn.put("city/gouda", "Gouda"))
+  expect(reports).toHaveLength(1)
+}, 120_000)
+
+test("an embedded database does not start with outdated records of its scheduler", async () => {
+  const directory = await withLostWrite("scheduler", "scheduler/tso-window")
+  const error = await open({ directory }).catch((reason: unknown) => reason)
+  expect(error).toMatchObject({ code: "damaged", message: expect.stringContaining(advice) })
+}, 120_000)

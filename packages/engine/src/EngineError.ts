@@ -129,6 +129,7 @@ export const withFinalAdvice = (
 ): string => {
   const corruption = corruptionIn(error)
   if (corruption === undefined || message.includes(rejoinLead) || message.includes(onlyCopyLead)) return message
+  if (message.endsWith(failedReadAdvice)) return `${message}. If the error returns, ${advice}`
   return `${message}; ${corruption.isUnreadable ? restartAdvice : ""}${advice}`
 }
 

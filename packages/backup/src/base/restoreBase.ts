@@ -60,6 +60,13 @@ export const firstKeyOf = Effect.fnUntraced(function* (endpoint: BackupEndpoint)
   return undefined
 })
 
+/** For the start of a database. One with damaged rows is not empty, and must still open. */
+export const hasNoKeys = (endpoint: BackupEndpoint) =>
+  Effect.catch(
+    Effect.map(firstKeyOf(endpoint), (key) => key === undefined),
+    (error) => ("code" in error && error.code === "damaged" ? Effect.succeed(false) : Effect.fail(error))
+  )
+
 export const refuseUnlessEmpty = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   const { noun } = endpoint
   const key = yield* firstKeyOf(endpoint)

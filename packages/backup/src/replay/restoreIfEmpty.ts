@@ -4,7 +4,7 @@ import type { KvError } from "@reefkv/client"
 import { Clock, Effect } from "effect"
 import type { Archive } from "../archive/Archive.ts"
 import { tellingSilence } from "../archive/silence.ts"
-import { firstKeyOf } from "../base/restoreBase.ts"
+import { hasNoKeys } from "../base/restoreBase.ts"
 import { BackupError } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { beforePlanMs, findAbandonedAtMs, waitingAdvice } from "../ownership/firstBase.ts"
@@ -65,7 +65,7 @@ export const findLogUnlessEmpty = Effect.fnUntraced(function* (archive: Archive,
  * not new, because its user may have deleted all keys on purpose.
  */
 export const isNew = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
-  return !(yield* hasMarks(endpoint)) && (yield* firstKeyOf(endpoint)) === undefined
+  return !(yield* hasMarks(endpoint)) && (yield* hasNoKeys(endpoint))
 })
 
 /**

@@ -6,7 +6,7 @@
 import { hasDatabase, hasStage } from "@reefkv/embedded/tools"
 import { Clock, Effect, Result } from "effect"
 import type { Archive } from "../archive/Archive.ts"
-import { firstKeyOf } from "../base/restoreBase.ts"
+import { hasNoKeys } from "../base/restoreBase.ts"
 import { BackupError, codeOf } from "../common/BackupError.ts"
 import type { BackupEndpoint } from "../endpoint/BackupEndpoint.ts"
 import { readRestoreMark } from "../endpoint/restoreMark.ts"
@@ -25,7 +25,7 @@ export const refusalText = "does not start, because"
 /** True if the database has no keys, and no writer of it has ever joined an archive. */
 export const isUnused = Effect.fnUntraced(function* (endpoint: BackupEndpoint) {
   if ((yield* onlyClaims(endpoint)) === undefined || (yield* readRestoreMark(endpoint)) !== undefined) return false
-  return (yield* firstKeyOf(endpoint)) === undefined
+  return yield* hasNoKeys(endpoint)
 })
 
 /** Refuses a database beside a log that has no base yet, and whose writer may still complete it. */

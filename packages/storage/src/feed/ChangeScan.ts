@@ -2,8 +2,16 @@
  * The initial scan of a change feed registration, which finds what has changed since the registration's timestamp. It
  * first reads the locks of the range, unless the client wants only commits, and then reads the versions.
  */
-import type { ReadView } from "@reefkv/engine"
-import { appendTimestamp, type cdcpb, type KeyRange, keyOfVersioned, nextKey, timestampOf } from "@reefkv/wire"
+import { type EngineError, isCorruption, type ReadView } from "@reefkv/engine"
+import {
+  appendTimestamp,
+  type cdcpb,
+  type KeyRange,
+  keyInRange,
+  keyOfVersioned,
+  nextKey,
+  timestampOf
+} from "@reefkv/wire"
 import { MvccReader } from "../mvcc/MvccReader.ts"
 import { decodeWrite, isChange } from "../mvcc/WriteRecord.ts"
 import type { RowsRead } from "../region/RowChecks.ts"
@@ -17,6 +25,10 @@ export class ChangeScan {
   over: boolean
   /** The commits that the scan has found. */
   readonly found = new CommitTally()
+  /** If true, the scan continues after a damaged range of versions. The caller must then prove that it missed no commit. */
+  passesDamage = false
+  /** The error of the first such range. */
+  damage: EngineError | undefined
   private readonly isSkipped: boolean
   private readonly sinceTs: bigint
   private readonly form: RowForm
@@ -59,7 +71,7 @@ export class ChangeScan {
     let last: Uint8Array | undefined
     // Scan only the keys of the versions. Most versions are older than `sinceTs`, which the timestamp in the key shows.
     const options = { start: this.start, end: range.end, limit: entries, keyOnly: cf === "write" }
-    view.scan(cf, options, (key, value) => {
+    const visit = (key: Uint8Array, value: Uint8Array): boolean => {
       seen++
       const change = cf === "lock" ? prewriteIn(key, value) : this.commitIn(view, key)
       const row = change && rowOf(reader, change, form)
@@ -70,7 +82,13 @@ export class ChangeScan {
       last = key
       isCut = bytes >= sliceBytesMax
       return !isCut
-    })
+    }
+    try {
+      view.scan(cf, options, visit)
+    } catch (error) {
+      this.passDamage(error)
+      return rows
+    }
     if (last !== undefined && (isCut || seen === entries)) {
       this.start = nextKey(last)
       return rows
@@ -79,6 +97,15 @@ export class ChangeScan {
     this.cf = "write"
     this.start = range.start
     return rows
+  }
+
+  /** Moves the scan past the damaged range of `error`, or rethrows the error. */
+  private passDamage(error: unknown): void {
+    const isOfVersions = isCorruption(error) && error.cf === "write" && this.cf === "write"
+    if (!this.passesDamage || !isOfVersions || error.range === undefined || error.isUnreadable === true) throw error
+    this.damage ??= error
+    this.start = error.range.end
+    this.over = this.start.length === 0 || !keyInRange(this.start, this.range.start, this.range.end)
   }
 
   private commitIn(view: ReadView, versioned: Uint8Array): Change | undefined {

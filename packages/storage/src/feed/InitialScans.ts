@@ -173,6 +173,8 @@ export class InitialScans {
       }
       const hasNoCommits = stream.isOnDemand && this.parts.recentCommits?.hasNoneSince(sinceTs, config.startLimitMs)
       const scan = new ChangeScan(clipped, sinceTs, form, hasNoCommits)
+      const isChecked = stream.isOnDemand && this.parts.rowChecks.canCheck
+      scan.passesDamage = isChecked
       while (!scan.over) {
         yield* Effect.yieldNow
         const hasRoom = yield* Effect.timeoutOption(
@@ -188,7 +190,7 @@ export class InitialScans {
       }
       // Verify the digests for on-demand clients, such as backups and SQL copies. It is not too late after sending the
       // rows, because these clients use no row before the next resolved timestamp.
-      if (stream.isOnDemand && this.parts.rowChecks.canCheck) {
+      if (isChecked) {
         const failure = yield* this.checkScan(regionId, scan, () => attached.commitsSince?.(sinceTs, clipped))
         if (failure !== undefined) return failure
       }
@@ -207,7 +209,8 @@ export class InitialScans {
     expected: () => CommitTally | undefined
   ): Effect.Effect<errorpb.Error | undefined> {
     const { router, rowChecks } = this.parts
-    return Effect.map(rowChecks.verify(regionId, scan.rowsRead()), (error) => {
+    return Effect.map(rowChecks.verify(regionId, scan.rowsRead()), (found) => {
+      const error = found ?? scan.damage
       if (error === undefined) return undefined
       const isOfRows = error.range !== undefined && error.cf !== "raft"
       if (isOfRows && router.isOnlyCopy?.(regionId) && expected()?.equals(scan.found)) return undefined
