@@ -10,8 +10,8 @@ import { type ChildRef, type LoneBlock, rootRef } from "../blocks/loneBlock.ts"
 import { Roots } from "../blocks/Roots.ts"
 import { isCorruptPage } from "../file/corruption.ts"
 import { BlockIndex } from "./BlockIndex.ts"
-import type { Finding, Layout, Mismatch } from "./data.ts"
 import type { Pages } from "./Pages.ts"
+import type { Finding, Layout, Mismatch } from "./Remains.ts"
 
 type Row = ReturnType<LoneBlock["rows"]>[number]
 

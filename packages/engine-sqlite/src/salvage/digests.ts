@@ -11,8 +11,8 @@ import {
   weightOf
 } from "../rows/digests.ts"
 import type { Cell } from "./cells.ts"
-import type { Mismatch } from "./data.ts"
 import type { Pages } from "./Pages.ts"
+import type { Mismatch } from "./Remains.ts"
 import type { Roots } from "./roots.ts"
 import { gap, walkTree } from "./trees.ts"
 

@@ -1,9 +1,9 @@
 /** What can still be read of the rows in `data.db` of versions 1 to 4, which have a table for each family. */
 import { type ColumnFamily, isSumOfKey, rowSum } from "@reefkv/engine"
 import type { Cell } from "./cells.ts"
-import type { Finding, Layout, Mismatch } from "./data.ts"
 import { DigestComparison, readDigests, type StoredDigests } from "./digests.ts"
 import type { Pages } from "./Pages.ts"
+import type { Finding, Layout, Mismatch } from "./Remains.ts"
 import type { Roots } from "./roots.ts"
 import { gap, type Watcher, walkTree } from "./trees.ts"
 
