@@ -4,6 +4,7 @@
  * memory budget is exceeded, or if the store cuts off a client that is still reading.
  */
 import {
+  type ReplyAccount,
   type ReplyClient,
   ReplyMemory,
   type Reservation,
@@ -27,6 +28,7 @@ export class ReplyPort {
   private readonly world: World
   private readonly host: Host
   private readonly clients = new Map<Host, ReplyClient>()
+  private readonly streams = new Map<Host, ReplyAccount>()
 
   constructor(world: World, host: Host) {
     this.world = world
@@ -44,28 +46,27 @@ export class ReplyPort {
     deliver: (reply: Uint8Array) => void
   ): void {
     const { host, world } = this
+    const isSlow = this.readRates.has(from)
     let unread: number | undefined
     let readAtMs = 0
-    const account = this.clientOf(from).account({
-      progress: () => unread,
-      cutOff: () => {
-        if (world.nowMs - readAtMs < STALLED_MS) world.fail(`${host.name} has cut off ${from.name}, which reads`)
-        this.cutOff.add(from)
-      }
-    })
+    const cutOff = (): void => {
+      if (world.nowMs - readAtMs < STALLED_MS) world.fail(`${host.name} has cut off ${from.name}, which reads`)
+      this.cutOff.add(from)
+    }
+    const account = isSlow ? this.clientOf(from).account({ progress: () => unread, cutOff }) : this.streamOf(from)
     const reservation = account.reserve()
     const read = (reply: Uint8Array): void => {
       if (account.isClosed || unread === undefined) return
-      const rate = this.readRates.get(from) ?? Number.POSITIVE_INFINITY
+      const rate = (isSlow ? this.readRates.get(from) : undefined) ?? Number.POSITIVE_INFINITY
       if (rate > 0) readAtMs = world.nowMs
       unread -= (rate * readEveryMs) / 1_000
       if (unread > 0) return void world.after(readEveryMs, host, () => read(reply))
-      account.close()
+      if (isSlow) account.close()
       deliver(reply)
     }
     const onBuilt = (reply: Uint8Array): void => {
       reservation.release()
-      account.hold(this.readRates.has(from) ? reply.length : 0)
+      account.hold(isSlow ? reply.length : 0)
       this.checkBudget()
       unread = reply.length
       readAtMs = world.nowMs
@@ -73,6 +74,17 @@ export class ReplyPort {
     }
     if (account.isOverShare) account.awaitShare((end) => end === "ready" && run(reservation, onBuilt))
     else run(reservation, onBuilt)
+  }
+
+  /**
+   * The calls of a host that reads at once share one account, as those of a client's stream do. A turn ends when the
+   * account of its read is closed, so with an account for each call no turn would outlive its reply.
+   */
+  private streamOf(from: Host): ReplyAccount {
+    const cutOff = () => void this.world.fail(`${this.host.name} has cut off ${from.name}, which reads`)
+    return this.streams.getOrInsertComputed(from, () =>
+      this.clientOf(from).account({ progress: () => undefined, cutOff })
+    )
   }
 
   private clientOf(from: Host): ReplyClient {
