@@ -4,7 +4,7 @@
  * the clients have read.
  */
 import type { KvError, Transaction, TransactionOptions, TxnClientService } from "@reefkv/client"
-import type { Rng } from "@reefkv/sim"
+import type { Frame, Rng } from "@reefkv/sim"
 import { Effect, Result } from "effect"
 import { findAnomaly, type TransactionRecord } from "../checkers/isolation.ts"
 import { whyLocked } from "../checkers/TransactionRecords.ts"
@@ -17,7 +17,7 @@ import type { Acting } from "./load.ts"
 import { TxnProcess } from "./TxnProcess.ts"
 import type { TroubleOptions } from "./trouble.ts"
 
-const settings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
+export const listSettings = { timeoutMs: 2_500, attemptTimeoutMs: 400 }
 const lastReadMaxMs = 30_000
 const splitsMax = 3
 /** An `undetermined` error with this text makes no promise about the reads of other clients. See commitWindow.ts. */
@@ -60,6 +60,9 @@ export interface ListWorkload {
    * seconds.
    */
   readonly deaths: number
+  /** Replaces the kinds of request after which a client may be killed. */
+  readonly lastRequests?: ReadonlyArray<string>
+  readonly onFrame?: (frame: Frame) => void
   /** Called when the cluster has started. */
   readonly lists: () => ListsOptions
   readonly operations: (lists: Lists, rng: Rng) => ListOperations
@@ -76,7 +79,9 @@ export const runListClients = (
   if (run.options.hasLateRequests === true) splitLists(run, lists)
   const clients: Array<ListClient> = []
   const commits = new CommitCounts(run)
-  run.cluster.network.hand = ({ answer, from, label, request }) => {
+  run.cluster.network.hand = (frame) => {
+    const { answer, from, label, request } = frame
+    workload.onFrame?.(frame)
     if (request !== undefined) commits.onRequest(from, label, request)
     if (answer !== undefined) commits.onAnswer(label, answer)
     clients.find((one) => one.isOn(from))?.onSend(label)
@@ -90,7 +95,7 @@ export const runListClients = (
   disturb(acting, lists)
   run.nemesis.calm()
   const busy = () => (clients.every(({ isIdle }) => isIdle) ? undefined : "an operation has not ended")
-  run.until("all clients are idle", busy, 2 * timeoutsOf(run.options, settings).timeoutMs)
+  run.until("all clients are idle", busy, 2 * timeoutsOf(run.options, listSettings).timeoutMs)
   const last = new ListClient(run, lists, workload, "last")
   run.wait("all lists are read", (done: (read: boolean) => void) => last.readAll(done), lastReadMaxMs)
   const history = lists.history()
@@ -120,6 +125,7 @@ class ListClient implements Acting {
   private readonly rng: Rng
   private readonly operations: ListOperations
   private readonly deaths: number
+  private readonly lastRequests: ReadonlyArray<string>
   /** If set, the client is killed after it has sent its next request of this kind. */
   private lastRequest: string | undefined
   /** Ends the operation of a client that is killed; undefined between operations. */
@@ -128,9 +134,10 @@ class ListClient implements Acting {
   constructor(run: Run, lists: Lists, workload: ListWorkload, name: string) {
     this.run = run
     this.lists = lists
-    this.process = new TxnProcess(run.cluster, `client ${name}`, timeoutsOf(run.options, settings))
+    this.process = new TxnProcess(run.cluster, `client ${name}`, timeoutsOf(run.options, listSettings))
     this.rng = run.world.rng(`append ${name}`)
     this.deaths = run.options.hasLateRequests === true ? deathsWhenLate : workload.deaths
+    this.lastRequests = workload.lastRequests ?? lastRequests
     this.operations = workload.operations(lists, this.rng)
   }
 
@@ -191,7 +198,7 @@ class ListClient implements Acting {
       done()
     }
     this.onKilled = () => over("unknown")
-    if (rng.chance(this.deaths)) this.lastRequest = rng.pick(lastRequests)
+    if (rng.chance(this.deaths)) this.lastRequest = rng.pick(this.lastRequests)
     this.process.run(
       "a transaction",
       (client) => client.transaction(body, options),

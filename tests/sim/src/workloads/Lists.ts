@@ -78,7 +78,8 @@ export class Lists {
     const value = String(++this.values)
     return this.keys.indexOf(key) % 2 === 0 ? value : value + padding
   }
-  private newKey(): string {
+  /** Adds a key that `someKey` does not pick. */
+  newKey(): string {
     const name = `${prefix}${String(this.keys.length).padStart(3, "0")}`
     const key = this.options.hasLongKeys ? name.padEnd(longKeyBytes, ".") : name
     this.keys.push(key)

@@ -29,6 +29,7 @@ import { snapshots } from "./scenarios/snapshots/aimed.ts"
 import { splits } from "./scenarios/splits/aimed.ts"
 import { longChurn } from "./scenarios/transactions/churn.ts"
 import { serializable } from "./serializable.ts"
+import { singleWrites } from "./singleWrites/index.ts"
 import { ttl } from "./ttl.ts"
 import { watch } from "./watch.ts"
 
@@ -51,6 +52,7 @@ export const clusterWorkloads: ReadonlyArray<Workload> = [
   serializable,
   reservations,
   lookups,
+  singleWrites,
   watch,
   dual,
   checkingLeases(reads),

@@ -25,7 +25,7 @@ const plainWorkloads: ReadonlyArray<Workload> = [
 ]
 
 /** These workloads check their clients' results, and need none of their faults for that. */
-const calmable = ["append", "bank", "lookups", "older-clients", "raw", "reservations", "serializable"]
+const calmable = ["append", "bank", "lookups", "older-clients", "raw", "reservations", "serializable", "single-writes"]
 /** The scripts of these workloads expect exactly their own faults, or their clients use no network. */
 const withoutLate = [
   "scenario",

@@ -29,6 +29,7 @@ const claims: ReadonlyArray<Claim> = [
   ...["reshape", "serializable", "reservations", "lookups"].map((name) =>
     ofTransactions(name, `runSeed(${name}, seed)`)
   ),
+  ofTransactions("single-writes", "runSeed(singleWrites, seed)"),
   ofTransactions("older-clients", "runSeed(olderClients, seed)"),
   ["late/append", "late.system.test.ts", '["append", '],
   ["rot", "../disk/disk.system.test.ts", "runSeed(rot, seed"],

@@ -4,7 +4,7 @@ import { ciOrHunt, isHunt } from "../../../../scripts/sample.ts"
 import { runners } from "../../src/runners.ts"
 
 const inCi = ["append", "serializable", "raw", "queues"]
-const names = ciOrHunt(inCi, [...inCi, "bank", "dual", "watch", "counters"])
+const names = ciOrHunt(inCi, [...inCi, "bank", "dual", "watch", "counters", "single-writes"])
 
 test.each(names)(
   "late/%s seed 3",

@@ -11,6 +11,7 @@ import { olderClients } from "../../src/workloads/olderClients.ts"
 import { reservations } from "../../src/workloads/reservations.ts"
 import { reshape } from "../../src/workloads/reshape.ts"
 import { serializable, serializableWith } from "../../src/workloads/serializable.ts"
+import { singleWrites } from "../../src/workloads/singleWrites/index.ts"
 
 for (const workload of [bank, append, dual]) {
   test(`${workload.name} seed 1`, () => {
@@ -58,6 +59,16 @@ test("reservations hold writers up while leaders and regions change, and the rea
     if (!isHunt && Object.values(total).every((count) => count >= 3)) break
   }
   expect(Object.entries(total).filter(([, count]) => count < 3)).toEqual([])
+}, 120_000)
+
+test("single-writes reaches turns, waits and spares while leaders and regions change", () => {
+  let missing = ["turns", "waits", "spares", "elections", "splits", "merges"]
+  for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
+    const { counts, failure } = runSeed(singleWrites, seed)
+    expect(failure).toBeUndefined()
+    missing = missing.filter((name) => !(counts[name] > 0))
+  }
+  expect(missing).toEqual([])
 }, 120_000)
 
 huntTest(

@@ -79,7 +79,9 @@ import { lostAnswers } from "./transactions/lostAnswers.ts"
 import { rangeDeletions } from "./transactions/rangeDeletions.ts"
 import { rerunLocks } from "./transactions/rerunLocks.ts"
 import { slowDisks } from "./transactions/slowDisks.ts"
+import { spares } from "./transactions/spares.ts"
 import { storeTimestamps } from "./transactions/storeTimestamps.ts"
+import { turns } from "./transactions/turns.ts"
 import { waitingReaders } from "./transactions/waitingReaders.ts"
 
 const files = [
@@ -142,6 +144,8 @@ const files = [
   rangeDeletions,
   waitingReaders,
   hotRows,
+  turns,
+  spares,
   rerunLocks,
   largeRerunLocks,
   promises,
