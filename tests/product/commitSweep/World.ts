@@ -52,7 +52,7 @@ const likeTikv = Effect.fnUntraced(function* (part, setTimer) {
 
 export const makeWorld = async (
   servers: Servers,
-  { takesTimestamps = false, offersTurns = false, historyMs = Number.POSITIVE_INFINITY }
+  { takesTimestamps = false, takesReadTimestamps = false, offersTurns = false, historyMs = Number.POSITIVE_INFINITY }
 ) => {
   const virtual = await virtualStore({ historyMs })
   const { clock, run } = virtual
@@ -75,7 +75,10 @@ export const makeWorld = async (
   }
 
   const features =
-    StoreFeature.read | (takesTimestamps ? StoreFeature.commitTimestamp : 0) | (offersTurns ? StoreFeature.turns : 0)
+    StoreFeature.read |
+    (takesTimestamps ? StoreFeature.commitTimestamp : 0) |
+    (takesReadTimestamps ? StoreFeature.timestamp : 0) |
+    (offersTurns ? StoreFeature.turns : 0)
   const clientOver = async (network: Network, isSchedulerDown: () => boolean, pdChanges = {}) => {
     const lane: Lane = {
       features: tikv ? 0 : features,

@@ -43,7 +43,12 @@ const asRelease012 = (request: BatchedRequest): BatchedRequest =>
 
 export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promise<Result> => {
   const way = ways[wayName]
-  await using world = await makeWorld("ReefKV", { takesTimestamps: way.takesTimestamps, historyMs })
+  await using world = await makeWorld("ReefKV", {
+    takesTimestamps: way.takesTimestamps,
+    takesReadTimestamps: way.single === "turn",
+    offersTurns: way.single === "turn",
+    historyMs
+  })
   const { clock } = world
   const bytes = (key: string) => bytesOf(key, way.hasLongKeys)
   const view = new StoreView(world, bytes)
@@ -67,6 +72,7 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
   const copies = new Map<Late, BatchedRequest>()
   const lateLocks = new Set<string>()
   const counts = new Map<string, number>()
+  let hasHadTurn = false
   let burst = { atMs: 0, requests: 0 }
   const deliver = async (request: BatchedRequest, name: string) => {
     if (burst.atMs !== clock.nowMs()) burst = { atMs: clock.nowMs(), requests: 0 }
@@ -76,6 +82,7 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
       await clock.pause(patientMs)
     }
     const reply = await world.deliver(request)
+    hasHadTurn ||= reply.value.hasTurn === true
     const errors = errorsIn(reply).map((error) => error.abort || Object.keys(error).find((field) => error[field]))
     note(`${name}: ${reply.value.regionError ? "region error" : errors.join(", ") || "ok"}`)
     return reply
@@ -91,7 +98,7 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
       if (copy === undefined || one.arrival !== name) continue
       copies.delete(one)
       if (copy.case === "pessimisticLock") for (const key of namesIn(copy)) lateLocks.add(key)
-      // A lock request can wait in the store.
+      // A request for a lock or a turn can wait in the store.
       await Promise.race([deliver(copy, `LATE ${one.request}`), clock.pause(1)])
     }
     return name
@@ -261,6 +268,8 @@ export const runPlan = async ({ disturbance, late, way: wayName }: Plan): Promis
   const options = way.single === undefined ? { isolation: way.isolation ?? "snapshot" } : ownTransaction
   const error = await transaction(body, { ...options, timeoutMs }).catch((error) => error)
   if (way.single === "spare" && [...ownTs][0] > preparedTs) broken.add("the write has not started at a spare")
+  const isUndisturbed = late.length === 0 && disturbance === undefined
+  if (way.single === "turn" && isUndisturbed && !hasHadTurn) broken.add("the update has had no turn")
   if (error !== undefined && error.reason === undefined) throw error
   outcome = error?.reason ?? "committed"
   isSilent = false

@@ -12,7 +12,8 @@ const waysInCi = [
   "serializable in one region",
   "pessimistic in one phase",
   "counter",
-  "at a spare timestamp"
+  "at a spare timestamp",
+  "with a turn"
 ]
 
 test.each(sampleOf(Object.keys(ways), (way) => waysInCi.includes(way)))(

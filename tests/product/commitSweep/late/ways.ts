@@ -26,8 +26,8 @@ export interface Way {
   readonly isolation?: "serializable"
   readonly hasLongKeys?: boolean
   readonly takesTimestamps?: boolean
-  /** Makes it a single write of the library, which starts at a spare timestamp. */
-  readonly single?: "spare"
+  /** Makes it a single write of the library, which starts at a spare timestamp or takes a turn. */
+  readonly single?: "spare" | "turn"
   /**
    * Another client than today's, against which the store must be safe by itself. "0.12" is today's client without the
    * fields of a prewrite that release 0.12 does not send. "client-go" is in clientGo.ts.
@@ -52,6 +52,7 @@ export const ways: Readonly<Record<string, Way>> = {
     prewrite: "prewrite:1pc:ts"
   },
   "at a spare timestamp": { calls: ["set a"], takesTimestamps: true, single: "spare", prewrite: "prewrite:1pc:ts" },
+  "with a turn": { calls: optimistic("a"), takesTimestamps: true, single: "turn", prewrite: "prewrite:1pc:ts" },
   "large single phase": { calls: each("set", "ac"), hasLongKeys: true, prewrite: "prewrite:1pc" },
   async: { calls: optimistic("ax"), prewrite: "prewrite:async" },
   "async with the store's timestamp": {
@@ -105,6 +106,7 @@ export interface Run {
 export const setValue = 1_000
 
 export const runCalls = async (way: Way, txn, { locked, read, written }: Run): Promise<void> => {
+  if (way.single === "turn") txn.announceWrite()
   for (const call of way.calls) {
     const [name, key] = call.split(" ")
     const bytes = bytesOf(key, way.hasLongKeys)
