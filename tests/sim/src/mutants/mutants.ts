@@ -25,6 +25,7 @@ import { inRoundTrips } from "./inRoundTrips.ts"
 import { inRows } from "./inRows.ts"
 import { inSerializable } from "./inSerializable.ts"
 import { inServices } from "./inServices.ts"
+import { inSingleWrites } from "./inSingleWrites.ts"
 import { inStores } from "./inStores.ts"
 import { inTransactions } from "./inTransactions.ts"
 import { inWatches } from "./inWatches.ts"
@@ -47,6 +48,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   inTransactions,
   inSerializable,
   inRoundTrips,
+  inSingleWrites,
   inRerunLocks,
   inLateRequests,
   inLeases,
