@@ -10,7 +10,7 @@ test("a watch reports a write that began before it, if a later get has not seen 
   const store = await world.run(openStore())
   const kv = makeKv(store, async () => {})
   const notes = world
-    .process({ leaseMs: 60_000, newestNow: store.txn.newestNow }, kv)
+    .process({ leaseMs: 60_000, newest: store.txn.newest }, kv)
     .in(collection("notes", { key: [String], value: unchecked() }))
   await notes.put(["a"], "old")
   expect(await notes.get(["a"])).toBe("old")

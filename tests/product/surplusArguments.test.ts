@@ -175,7 +175,7 @@ const takeAnything = ["backupStatus", "close", "flushBackup", "stop", "timestamp
 /** These methods refuse what could be a group or options, and take the other values of `then` and of events. */
 const ofWholeQueue = ["counts", "pause", "resume", "status"]
 /** The hooks for the layers above the raw store, which its public types do not have. */
-const internal = ["allowTimeFor", "getNow", "hold", "leadMs", "limitCommit", "pages", "strings"]
+const internal = ["allowTimeFor", "hold", "leadMs", "limitCommit", "pages", "strings"]
 
 /** These methods of a table take the parts of a key as separate arguments, so an index alone counts as a part. */
 const takeParts = ["delete", "expiresIn", "get"]

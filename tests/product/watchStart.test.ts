@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test"
 import { KvError, makeKv } from "@reefkv/client"
 import { Effect, Fiber, Stream } from "effect"
+import { withoutTimestamp } from "../../packages/client/test/reads.ts"
 import { clientsOfPart } from "../../packages/embedded/src/inProcess/StorePart.ts"
 import { collection, unchecked } from "../../packages/reefkv/src/index.ts"
 import { virtualStore } from "./virtualStore.ts"
@@ -28,7 +29,7 @@ const open = async (isRemote: boolean) => {
     clientsOfPart({ ...part, pd: { ...part.pd, timestamp, timestampAtOnce }, stores }, {})
   )
   const kv = makeKv(clients, async () => {})
-  const db = world.process({ leaseMs: 60_000, newestNow: clients.txn.newestNow }, kv)
+  const db = world.process({ leaseMs: 60_000, newest: clients.txn.newest }, kv)
   await db.in(notes).put(["a"], note("old"))
   await db.in(notes).getBy("name", "a")
   const pause = Effect.promise(() => world.clock.pause(100))
@@ -101,11 +102,14 @@ for (const [end, begin] of Object.entries({
 })) {
   test(`reads need no timestamp after a waiting watch ${end}`, async () => {
     await using world = await open(false)
-    world.delayNext(Effect.fail(new KvError({ reason: "unavailable", message: "no scheduler" })))
+    const failure = Effect.fail(new KvError({ reason: "unavailable", message: "no scheduler" }))
+    // Both the watch and the read ask for a timestamp.
+    world.delayNext(failure)
+    world.delayNext(failure)
     const finish = begin(world)
-    expect(world.txn.newestNow(key)).toBeUndefined()
+    expect(withoutTimestamp(world.txn, key)).toBeUndefined()
     await finish()
-    expect(world.txn.newestNow(key)).toEqual({ value: undefined })
+    expect(withoutTimestamp(world.txn, key)).toEqual({ value: undefined })
   })
 }
 

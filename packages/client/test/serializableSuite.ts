@@ -60,7 +60,6 @@ export const serializableSuite = (name: string, open: () => Promise<Opened>): vo
       ["a changed key", (tx) => tx.get("k2"), { k2: "x" }, 2],
       ["a deleted key", (tx) => tx.getString("k2"), { k2: null }, 2],
       ["an absent key", (tx) => tx.get("k3"), { k3: "x" }, 2],
-      ["a key of getNow", (tx) => tx.getNow("k2") ?? tx.get("k2"), { k2: "x" }, 2],
       ["an absent key of a batch", (tx) => tx.getMany(["k2", "k3"]), { k3: "x" }, 2],
       ["another key", (tx) => tx.getMany(["k2", "k3"]), { k4: "x" }, 1],
       ["a new key in a range", scan({}), { k9: "x" }, 2],

@@ -11,6 +11,7 @@ import {
   within
 } from "@reefkv/backup"
 import { Clock, Effect, Fiber, Stream } from "effect"
+import { readAtOnce, withoutTimestamp } from "../../../packages/client/test/reads.ts"
 import {
   dayMs,
   gated,
@@ -95,7 +96,7 @@ for (const [name, commit] of Object.entries(commits)) {
       const reads = yield* Effect.forEach([db.get("c"), db.all, insert, locked], soon)
       yield* Effect.sleep(2_000)
       expect([write, ...reads].map(isRunning)).not.toContain(false)
-      expect([watch.keys, db.txn.newestNow(Buffer.from("c")), yield* db.get("a")]).toEqual([[], undefined, "1"])
+      expect([watch.keys, withoutTimestamp(db.txn, Buffer.from("c")), yield* db.get("a")]).toEqual([[], undefined, "1"])
       yield* Effect.andThen(db.archive.latch.open, Fiber.join(write))
       const all = { a: "1", b: "1", c: "1" }
       expect(yield* keysAt(archive)).toEqual(all)
@@ -213,9 +214,9 @@ test(
   inWorld(function* ({ archive, store }) {
     yield* store.write({ a: "1" })
     yield* store.all
-    expect(store.txn.newestNow(Buffer.from("a"))).toBeDefined()
+    expect(withoutTimestamp(store.txn, Buffer.from("a"))).toBeDefined()
     const db = yield* start(archive, store)
-    expect(db.txn.newestNow(Buffer.from("a"))).toBeUndefined()
+    expect(withoutTimestamp(db.txn, Buffer.from("a"))).toBeUndefined()
     db.link.isStalled = true
     expect(yield* Effect.flip(db.get("a"))).toMatchObject({ reason: "deadline" })
     yield* db.archive.latch.open
@@ -332,7 +333,7 @@ test(
     const rowsOf = (entry) => {
       const [start, end, rowPrefix] = [entry, `${entry}0`, "r"].map((key) => Buffer.from(key))
       return [{ keys: [start] }, { keys: [], page: { range: { start, end }, limit: 1, reverse: false } }]
-        .map((lookup) => db.txn.snapshot().direct.lookUpNow({ ...lookup, rowPrefix }))
+        .map((lookup) => readAtOnce(db.txn.snapshot().reader, { ...lookup, rowPrefix }))
         .map((found) => found && textOf(found.values.at(-1)))
     }
     db.link.isStalled = true

@@ -5,6 +5,7 @@ import { KvError } from "@reefkv/client"
 import { composeTimestamp } from "@reefkv/wire"
 import { Duration, Effect, Fiber, Latch } from "effect"
 import { encodeLogObject } from "../../../packages/backup/src/log/LogObject.ts"
+import { withoutTimestamp } from "../../../packages/client/test/reads.ts"
 import { inWorld, moment, namesIn, openStore, until, viewOf } from "../writerWorld.ts"
 import { away, lastNumberIn, restoredKeys, startLinked } from "./standbyWorld.ts"
 
@@ -232,7 +233,7 @@ test(
     yield* old.connectAgain
     yield* until("the third step", () => writes === 3)
     expect(yield* endsIn(earlier)).toBe("11")
-    expect(old.txn.newestNow(Buffer.from("a"))).toBeUndefined()
+    expect(withoutTimestamp(old.txn, Buffer.from("a"))).toBeUndefined()
     const between = old.txn.snapshot()
     const timestamp = yield* between.timestamp
     const [time, ends] = yield* Effect.timed(endsIn(between))

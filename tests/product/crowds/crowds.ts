@@ -1,5 +1,7 @@
 /** The crowds of the sweep: what each caller reads and writes, and what another client writes meanwhile. */
+
 import { Stream } from "effect"
+import { countWith } from "../../../packages/client/test/reads.ts"
 import type { World } from "../commitSweep/World.ts"
 
 const bytes = (key: string) => new TextEncoder().encode(key)
@@ -31,7 +33,7 @@ export const operationsOf = (world: World, { inRange, outside, range }: (typeof 
       return value
     },
     count: async (): Promise<number> =>
-      (await world.run(txn.frozen().direct.count({ start, end }, Number.MAX_SAFE_INTEGER, false))).count,
+      (await world.run(countWith(txn.reader, { start, end }, Number.MAX_SAFE_INTEGER, false))).count,
     list: async () => (await world.run(Stream.runCollect(txn.scan({ start, end })))).length
   }
 }

@@ -147,7 +147,7 @@ const byteReads: Examples = {
   getMany: (a) => a.getMany(["k", "l"]),
   scan: [[(a) => a.scan({ prefix: "k" }), scan]]
 }
-const byteSnapshot: Examples = { ...byteReads, getNow: (a) => a.getNow("k"), timestamp: (a) => a.timestamp() }
+const byteSnapshot: Examples = { ...byteReads, timestamp: (a) => a.timestamp() }
 
 export const rawTransaction: Examples = {
   ...byteSnapshot,
@@ -301,7 +301,7 @@ const methodsOf = (object: object | null): Array<string> =>
     : [...Reflect.ownKeys(object), ...methodsOf(Object.getPrototypeOf(object))].map(String)
 
 /** The methods that return no promise. */
-const synchronous = /\.(getNow|hold|live)$|^txn\.(put|insert|delete|allowTimeFor|limitCommit)$/
+const synchronous = /\.(hold|live)$|^txn\.(put|insert|delete|allowTimeFor|limitCommit)$/
 
 const problems = new Set<string>()
 /** The methods that have no example, or that have thrown although they return a promise. */

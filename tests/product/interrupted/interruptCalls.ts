@@ -155,7 +155,7 @@ export const interruptDatabase = async (seed: number): Promise<void> => {
   using observer = new Observer(world)
   const { store } = world
   const isAbrupt = seed % 2 === 0
-  const ofEmbedded = random.below(2) === 0 && { newestNow: store.txnClient.newestNow, isEmbedded: true }
+  const ofEmbedded = random.below(2) === 0 && { newest: store.txnClient.newest, isEmbedded: true }
   const db = world.process({ ...ofEmbedded, slowMs: random.oneOf([undefined, 0]) }, { close: store.close })
   const define = random.oneOf(Object.values(definitions))
   const stop = new AbortController()

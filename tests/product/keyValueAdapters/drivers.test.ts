@@ -5,7 +5,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Keyv } from "keyv"
 import { createStorage } from "unstorage"
-import { SnapshotReads } from "../../../packages/client/src/txn/reads/SnapshotReads.ts"
+import { StoreReader } from "../../../packages/client/src/txn/reads/StoreReader.ts"
 import { collection, open, unchecked } from "../../../packages/reefkv/src/index.ts"
 import { type KeyvStore, keyvStore } from "../../../packages/reefkv/src/keyv.ts"
 import driver from "../../../packages/reefkv/src/unstorage.ts"
@@ -247,9 +247,8 @@ test("clear reads its entries with a few requests, and not one by one", async ()
   const storage = createStorage({ driver: driver({ database: db, collection: "items" }) })
   await cache.setMany(keys.map((key) => ({ key, value: 1 })))
   await storage.setItems(keys.map((key) => ({ key, value: 1 })))
-  // An embedded store answers each read of a single key through this method.
-  using gets = spyOn(SnapshotReads.prototype, "viewNow")
+  using reads = spyOn(StoreReader.prototype, "read")
   await Promise.all([cache.clear(), storage.clear()])
-  expect(gets.mock.calls.length).toBeLessThan(20)
+  expect(reads.mock.calls.filter(([{ keys }]) => keys.length === 1).length).toBeLessThan(20)
   expect([await Array.fromAsync(cache.iterator()), await storage.getKeys()]).toEqual([[], []])
 })

@@ -14,8 +14,7 @@ export const isOfBytes = (unit: Unit): boolean => unit === "value" || unit === "
 /** A name is `PACKAGE/FILE.CONSTANT`, without `src` and `.ts`. The features are those that reach the constant. */
 export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Array<string>]>> = {
   "database/store/read.smallReadMax": ["items", "batches", "references"],
-  "database/store/read.pageEntriesMax": ["items", "lists", "sql"],
-  "database/store/read.pageBytesMax": ["total", "lists", "reports", "sql"],
+  "client/txn/reads/StoreReader.lookupPageBytes": ["total", "lists", "reports", "sql"],
   "database/store/PageSize.firstRows": ["items", "searches"],
   "database/store/PageSize.pageBytesMax": ["total", "searches"],
   "database/time/TimeSlices.rowsPerYield": ["items", "load"],
@@ -48,7 +47,7 @@ export const thresholds: Readonly<Record<string, readonly [Unit, ...features: Ar
   "client/txn/commit/CommitPlan.smallKeysMax": ["items", "raw-transactions"],
   "client/txn/commit/checkReads.batchKeysMax": ["items", "raw-transactions"],
   "client/txn/commit/checkReads.batchBytesMax": ["total", "raw-transactions"],
-  "client/txn/reads/pagedScan.pageEntries": ["items", "raw-transactions"],
+  "client/txn/reads/Cursor.pageEntriesMax": ["items", "raw-transactions", "lists", "sql"],
   "client/txn/commit/largeOnePhase.onePhaseKeysMax": ["items", "raw-transactions"],
   "client/txn/commit/largeOnePhase.onePhaseBytesMax": ["total", "transactions"],
   "wire/replies/Budget.SMALL_REPLY_BYTES": ["value", "point-reads"],

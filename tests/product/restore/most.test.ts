@@ -145,7 +145,7 @@ test(
     ]) {
       expect(yield* Effect.flip(read)).toMatchObject({ reason: "too-old" })
     }
-    expect(old.getNow("a")).toBeUndefined()
+    expect(yield* Effect.promise(() => old.getAsync("a").catch(({ reason }) => reason))).toBe("too-old")
     const since = yield* endpoint.data.timestamp
     yield* write({ a: undefined })
     expect(yield* txn.snapshot({ timestamp: since }).get("a")).toEqual(Uint8Array.of(0x31))

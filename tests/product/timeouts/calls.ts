@@ -190,7 +190,7 @@ export const calls: Record<string, (db, id: string) => Promise<unknown>> = {
 /** Methods that send no request. A simulated database also has no backups, which take as long as their data needs. */
 export const withoutRequests = [
   ...["db.in", "db.snapshot", "snapshot.in", "tx.in", "raw.snapshot", "rawTxn.allowTimeFor", "rawTxn.limitCommit"],
-  ...["rawSnapshot.getNow", "rawSnapshot.hold", "rawTxn.getNow", "list.toJSON"],
+  ...["rawSnapshot.hold", "list.toJSON"],
   // This method only throws, because a load needs several transactions.
   "txTable.load",
   // This method only calls its function.

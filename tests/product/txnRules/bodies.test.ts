@@ -10,7 +10,7 @@ test("every kind of read sees the transaction's own writes, and returns a copy",
   await t.client.transactionAsync(async (txn) => {
     txn.delete("a")
     txn.insert("c", "new")
-    for (const value of [await txn.getAsync("c"), await t.run(txn.get("c")), txn.getNow("c").value]) value.fill(0)
+    for (const value of [await txn.getAsync("c"), await t.run(txn.get("c"))]) value.fill(0)
     expect((await t.run(txn.batchGet(["a", "b", "c"]))).map(text)).toEqual([undefined, "rival", "new"])
     const entries = await t.run(Stream.runCollect(txn.scan({ reverse: true })))
     expect(entries.flat().map(text)).toEqual(["c", "new", "b", "rival"])
@@ -36,7 +36,6 @@ test("every method fails after the transaction has ended", async () => {
     () => txn.put("a", "1"),
     () => txn.insert("a", "1"),
     () => txn.delete("a"),
-    () => txn.getNow("a"),
     () => txn.getAsync("a"),
     () => txn.allowTimeFor(1, 1),
     () => txn.limitCommit({ timestamp: 0n, renew: Effect.succeed(0n) }),

@@ -1,15 +1,14 @@
 /** Each kind of read is validated, by the store within one region and by the client across regions. */
 import { describe, expect, test } from "bun:test"
+import type { Transaction } from "@reefkv/client"
 import { Stream } from "effect"
-import type { RecordedReads } from "../../../packages/client/src/txn/reads/RecordedReads.ts"
+import { countWith, readWith } from "../../../packages/client/test/reads.ts"
 import { type Setting, start } from "./setting.ts"
 
 const bytes = (key: string) => new TextEncoder().encode(key)
 const range = { start: bytes("b"), end: bytes("f") }
 const scan = (options) => (t: Setting, txn) => t.run(Stream.runDrain(txn.scan({ ...range, ...options })))
-const direct = (txn) => txn.frozen().direct
-const lookUp = (lookup) => (_: Setting, txn) =>
-  new Promise((done, onFail) => direct(txn).lookUpLater(lookup)(done, onFail))
+const lookUp = (request) => (t: Setting, txn) => t.run(readWith(txn.reader, request))
 
 /** The keys "c" and "e" exist. Each read is followed by the changes that it depends on, and by those that it does not. */
 const reads = {
@@ -19,9 +18,9 @@ const reads = {
   scan: [scan({}), ["put b", "put c", "put e1", "delete c", "delete e"], ["put f"]],
   "scan with a limit": [scan({ limit: 1 }), ["put b", "put c"], ["put d"]],
   "reverse scan with a limit": [scan({ limit: 1, reverse: true }), ["put e", "put e1"], ["put d"]],
-  count: [(t, txn) => t.run(direct(txn).count(range, 9, false)), ["put d", "delete c"], ["put f"]],
-  "lookup of a key": [lookUp({ keys: [bytes("c")] }), ["put c"], ["put d"]],
-  "lookup of a page": [lookUp({ keys: [], page: { range, limit: 1, reverse: false } }), ["put b"], ["put d"]]
+  count: [(t, txn) => t.run(countWith(txn.reader, range, 9, false)), ["put d", "delete c"], ["put f"]],
+  "lookup of a key": [lookUp({ keys: [bytes("c")], rowPrefix: bytes("d") }), ["put c"], ["put d"]],
+  "lookup of a page": [lookUp({ keys: [bytes("z")], page: { range, limit: 1, reverse: false } }), ["put b"], ["put d"]]
 }
 
 describe.each(["a", "x"])("a transaction that writes %s", (written) => {
@@ -51,10 +50,10 @@ describe.each(["a", "x"])("a transaction that writes %s", (written) => {
 
 test("a scan cannot begin after its serializable transaction has ended", async () => {
   await using t = await start()
-  let reads: RecordedReads | undefined
+  let reads: Transaction
   const body = async (txn) => {
     await txn.getAsync("b")
-    reads = txn.recordedReads()
+    reads = txn
     txn.put("a", "new")
   }
   await t.client.transactionAsync(body, { isolation: "serializable" })
@@ -66,11 +65,10 @@ test("a direct count includes the buffered writes, and an empty range needs no r
   await t.rivalPut("c")
   await t.client.transactionAsync(async (txn) => {
     const backwards = { start: range.end, end: range.start }
-    expect(await t.run(direct(txn).count(backwards, 9, false))).toEqual({ count: 0, rest: undefined })
+    expect(await t.run(countWith(txn.reader, backwards, 9, false))).toEqual({ count: 0, rest: undefined })
     expect(t.sent).toEqual([])
     txn.put("d", "new")
-    expect(await t.run(direct(txn).count(range, 9, false))).toEqual({ count: 2, rest: undefined })
-    expect((await t.run(direct(txn).count(range, 1, false))).rest).toEqual({ ...range, start: bytes("c\0") })
-    expect(direct(txn).lookUpLater({ keys: [bytes("d")] })).toBeUndefined()
+    expect(await t.run(countWith(txn.reader, range, 9, false))).toEqual({ count: 2, rest: undefined })
+    expect((await t.run(countWith(txn.reader, range, 1, false))).rest).toEqual({ ...range, start: bytes("c\0") })
   })
 })

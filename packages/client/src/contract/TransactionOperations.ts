@@ -3,7 +3,6 @@
  * interface and the promise interface share them.
  */
 import type { KvError } from "./KvError.ts"
-import type { FoundNow } from "./options.ts"
 
 export interface TransactionOperations {
   /** True if the store is in another process, so that each read costs a round trip. */
@@ -18,8 +17,6 @@ export interface TransactionOperations {
   /** The commit timestamp of the last write that an earlier attempt has conflicted with, if it is known. */
   readonly winnerCommitTs: bigint | undefined
   readonly writtenKeyCount: number
-  /** Works like `getNow`, without a copy. The caller must not change the value. */
-  viewNow(key: Uint8Array): FoundNow | undefined
   /**
    * Makes the transaction commit only if `key`, which it found to exist, still has some value. This works at either
    * isolation level.
@@ -27,7 +24,7 @@ export interface TransactionOperations {
   relyOnPresence(key: Uint8Array): void
   /** Like `relyOnPresence`, for a key that the transaction found to be absent. */
   relyOnAbsence(key: Uint8Array): void
-  /** Adds a key that was read with the isolation "snapshot" to the read set of a serializable transaction, as `get` would. */
+  /** Adds a key that was read with the isolation "snapshot" to the read set of a serializable transaction, as `get` would. The bytes must not change. */
   recordRead(key: Uint8Array, value: Uint8Array | undefined): void
   /**
    * Lets this attempt insert keys without first reading whether they exist. Returns undefined if it has to read. If a

@@ -135,8 +135,3 @@ export interface Change {
    */
   readonly revision: bigint
 }
-
-/** The result of `getNow`. `value` is undefined if the key does not exist. */
-export interface FoundNow {
-  readonly value: Uint8Array | undefined
-}

@@ -8,7 +8,6 @@ import type {
   CallOptions,
   Change,
   Entry,
-  FoundNow,
   GarbageOptions,
   Isolation,
   KeyRangeOptions,
@@ -22,8 +21,8 @@ import type {
   WatchOptions,
   WriteOptions
 } from "../contract/options.ts"
+import type { ViewReader } from "../txn/reads/Reader.ts"
 import type { SignalOptions } from "./endedBy.ts"
-import type { KvDirectReads } from "./KvDirectReads.ts"
 
 /**
  * The entries of a key range. Reading starts when you iterate, and each iteration starts from the beginning. Leaving
@@ -53,12 +52,6 @@ export interface Watch extends AsyncIterable<Change> {
 /** The data at one moment. Later writes do not change what it reads. */
 export interface KvSnapshot {
   get(key: Bytes): Promise<Uint8Array | undefined>
-  /**
-   * Works like `get`, but without a promise. An embedded store can nearly always answer. If the result is undefined,
-   * call `get`.
-   * @internal
-   */
-  getNow(key: Bytes): FoundNow | undefined
   getString(key: Bytes): Promise<string | undefined>
   /** One value or undefined for each key, in the order of the keys. */
   getMany(keys: Iterable<Bytes>): Promise<Array<Uint8Array | undefined>>
@@ -76,11 +69,10 @@ export interface KvSnapshot {
    */
   hold?(): { release(): void }
   /**
-   * Reads of the same data that are faster than `getMany` and `scan`. A copy that overrides one of those must also
-   * override these. A transaction has none, but its views do.
+   * The operation behind `get`, `getMany` and `scan`, which ReefKV's own packages also call directly.
    * @internal
    */
-  readonly direct?: KvDirectReads | undefined
+  readonly reader: ViewReader
 }
 
 /**
@@ -101,7 +93,7 @@ export interface CommitLimit {
  * A running transaction on raw bytes, from `db.raw.transaction`. The `tx` of `db.transaction` is a `DatabaseTransaction`
  * instead. Reads see the transaction's own writes. All methods fail after the transaction has ended.
  */
-export interface KvTransaction extends KvSnapshot {
+export interface KvTransaction extends Omit<KvSnapshot, "reader"> {
   /** The isolation with which the transaction runs. */
   readonly isolation?: Isolation
   /**

@@ -14,9 +14,9 @@ import { backgroundClock, hold, keepProcess, run } from "./idle.ts"
 import { checkOfCaller, localProcess } from "./localProcess.ts"
 import { optionNames as names } from "./optionNames.ts"
 import { PromisedTransaction } from "./PromisedTransaction.ts"
+import { snapshotOf } from "./promiseReads.ts"
 import { scanOf } from "./Scan.ts"
 import type { Store } from "./Store.ts"
-import { snapshotOf } from "./snapshotOf.ts"
 import { watchOf } from "./Watch.ts"
 
 /** The Effect clients under a store. They are closed together with it. */

@@ -1,11 +1,11 @@
 /** One attempt of a transaction, with promises instead of Effects. */
 import type { KvError } from "../contract/KvError.ts"
-import type { FoundNow, Isolation } from "../contract/options.ts"
+import type { Isolation } from "../contract/options.ts"
 import type { Presumption } from "../contract/TransactionOperations.ts"
 import type { Transaction } from "../txn/attempt/Transaction.ts"
 import { hold, run } from "./idle.ts"
+import { getIn, getManyIn, getStringIn, scanIn, viewOf } from "./promiseReads.ts"
 import type { FrozenView, StoreTransaction } from "./Store.ts"
-import { getIn, getStringIn, scanIn, snapshotOf } from "./snapshotOf.ts"
 
 export class PromisedTransaction implements StoreTransaction {
   private readonly txn: Transaction
@@ -18,7 +18,7 @@ export class PromisedTransaction implements StoreTransaction {
     return this
   }
   get get(): StoreTransaction["get"] {
-    return (key) => getIn(this.txn, key)
+    return (key) => getIn(this.txn.reader, key)
   }
   get getForUpdate(): StoreTransaction["getForUpdate"] {
     return (key) => run(this.txn.getForUpdate(key))
@@ -30,13 +30,13 @@ export class PromisedTransaction implements StoreTransaction {
     }
   }
   get getString(): StoreTransaction["getString"] {
-    return (key) => getStringIn(this.txn, key)
+    return (key) => getStringIn(this.txn.reader, key)
   }
   get getMany(): StoreTransaction["getMany"] {
-    return (keys) => run(this.txn.batchGet(keys))
+    return (keys) => getManyIn(this.txn.reader, keys)
   }
   get scan(): StoreTransaction["scan"] {
-    return (options, awaited) => scanIn(this.txn, options, awaited)
+    return (options, awaited) => scanIn(this.txn.reader, options, awaited)
   }
   get lock(): StoreTransaction["lock"] {
     return (keys) => run(this.txn.lock(keys))
@@ -53,8 +53,8 @@ export class PromisedTransaction implements StoreTransaction {
     return this.viewWith("serializable")
   }
   private viewWith(isolation: Isolation | undefined): FrozenView {
-    const reads = this.txn.frozen(isolation)
-    return Object.assign(snapshotOf(reads), { release: reads.release })
+    const reader = this.txn.frozen(isolation)
+    return Object.assign(viewOf(reader, this.timestamp), { release: () => reader.release() })
   }
 
   // ---- the members that never wait, and so are the same in both interfaces
@@ -80,11 +80,8 @@ export class PromisedTransaction implements StoreTransaction {
   get writtenKeyCount(): number {
     return this.txn.writtenKeyCount
   }
-  get getNow(): StoreTransaction["getNow"] {
-    return this.txn.getNow
-  }
-  viewNow(key: Uint8Array): FoundNow | undefined {
-    return this.txn.viewNow(key)
+  get reader(): StoreTransaction["reader"] {
+    return this.txn.reader
   }
   get put(): StoreTransaction["put"] {
     return this.txn.put

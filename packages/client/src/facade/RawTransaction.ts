@@ -80,9 +80,6 @@ export class RawTransaction implements KvTransaction {
       this.txn.delete(key)
     }
   }
-  get getNow(): KvTransaction["getNow"] {
-    return (key) => this.txn.getNow(key)
-  }
   get allowTimeFor(): KvTransaction["allowTimeFor"] {
     return (keys, bytes) => this.txn.allowTimeFor(keys, bytes)
   }

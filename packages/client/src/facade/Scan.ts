@@ -30,7 +30,7 @@ export const scanOf = (stream: Stream.Stream<Entry, KvError>, awaited?: AwaitedC
   return Object.setPrototypeOf(scan, scanPrototype)
 }
 
-export const iterate = <A>(stream: Stream.Stream<A, KvError>, awaited?: AwaitedCalls): AsyncIterator<A> => {
+const iterate = <A>(stream: Stream.Stream<A, KvError>, awaited?: AwaitedCalls): AsyncIterator<A> => {
   const iterator = Stream.toAsyncIterableWith(stream, localProcess.context)[Symbol.asyncIterator]()
   const stop = iterator.return?.bind(iterator)
   const calls = awaited?.forIterator()

@@ -8,9 +8,10 @@ import type { Change, WatchOptions } from "../contract/options.ts"
 import { isTokenOutage } from "../contract/tokenOutage.ts"
 import type { HistoryStart } from "../txn/history/HistoryStart.ts"
 import type { ClearLocks } from "../txn/locks/clearLocks.ts"
+import { get } from "../txn/reads/effectReads.ts"
 import type { ReadParts } from "../txn/reads/ReadParts.ts"
 import { ReadTimestamp } from "../txn/reads/ReadTimestamp.ts"
-import { SnapshotReads } from "../txn/reads/SnapshotReads.ts"
+import { StoreReader } from "../txn/reads/StoreReader.ts"
 import { getCommand, plainRead, scanLockCommand } from "../txn/requests/commands.ts"
 import { lacksValue, type OnUnordered, type OrderedRow } from "./ChangeOrder.ts"
 import { commitFeedsOf, type OpenCommitFeed, valuesAtOnce } from "./CommitFeed.ts"
@@ -143,17 +144,16 @@ export const makeWatch = Effect.fnUntraced(function* (
   const readValue = ({ commitTs, key }: OrderedRow): Effect.Effect<Uint8Array, KvError> => {
     const message = `watch: the stores have deleted the value of ${printable(key)} at revision ${commitTs} before it was read`
     const tooOld = Effect.fail(new KvError({ reason: "too-old", code: "history-collected", message }))
-    return new SnapshotReads(parts, clearLocks, new ReadTimestamp(parts, deadlineMs, commitTs), deadlineMs)
-      .get(key)
-      .pipe(
-        // Retry without limit while stores are unavailable, like every other part of a watch.
-        Effect.retry({
-          while: (error) => error.reason === "unavailable" || error.reason === "deadline" || isTokenOutage(error),
-          schedule: againLater
-        }),
-        Effect.flatMap((value) => (value === undefined ? tooOld : Effect.succeed(value))),
-        Effect.catch((error) => (error.reason === "refused" && error.code !== "damaged" ? tooOld : Effect.fail(error)))
-      )
+    const reader = new StoreReader(parts, clearLocks, new ReadTimestamp(parts, deadlineMs, commitTs), deadlineMs)
+    return get(reader, key).pipe(
+      // Retry without limit while stores are unavailable, like every other part of a watch.
+      Effect.retry({
+        while: (error) => error.reason === "unavailable" || error.reason === "deadline" || isTokenOutage(error),
+        schedule: againLater
+      }),
+      Effect.flatMap((value) => (value === undefined ? tooOld : Effect.succeed(value))),
+      Effect.catch((error) => (error.reason === "refused" && error.code !== "damaged" ? tooOld : Effect.fail(error)))
+    )
   }
   const changesOf = (rows: ReadonlyArray<OrderedRow>): Effect.Effect<ReadonlyArray<Change>, KvError> => {
     const changes = rows.map(changeOf)

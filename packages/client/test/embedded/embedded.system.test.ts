@@ -8,6 +8,7 @@ import { layerEmbedded, open } from "../../../embedded/src/clients/open.ts"
 import { RawClient } from "../../src/raw/RawClient.ts"
 import { bytes } from "../FakeCluster.ts"
 import { kvSuite } from "../kvSuite.ts"
+import { valueAtOnce } from "../reads.ts"
 import { serializableSuite } from "../serializableSuite.ts"
 import { txnSuite } from "../txnSuite.ts"
 import { watchSuite } from "../watchSuite.ts"
@@ -324,24 +325,18 @@ describe("open", () => {
     await expect(open(options)).rejects.toThrow(message)
   })
 
-  test("a snapshot and a transaction can read without a promise", async () => {
+  test("a snapshot can read without a promise", async () => {
     const kv = await open()
     await kv.transaction((tx) => tx.put("a", "1"))
     const before = kv.snapshot()
-    expect(before.getNow("a")).toEqual({ value: bytes("1") })
-    await kv.transaction(async (tx) => {
-      tx.put("a", "2")
-      tx.delete("b")
-      expect([tx.getNow("a"), tx.getNow("b"), tx.getNow("c")]).toEqual([
-        { value: bytes("2") },
-        { value: undefined },
-        { value: undefined }
-      ])
-    })
-    expect([before.getNow("a"), kv.snapshot().getNow("a")]).toEqual([{ value: bytes("1") }, { value: bytes("2") }])
-    expect(() => before.getNow("")).toThrow("the key is empty")
+    expect(valueAtOnce(before, "a")).toEqual({ value: bytes("1") })
+    await kv.transaction((tx) => tx.put("a", "2"))
+    expect([valueAtOnce(before, "a"), valueAtOnce(kv.snapshot(), "a")]).toEqual([
+      { value: bytes("1") },
+      { value: bytes("2") }
+    ])
     await kv.close()
-    expect(() => before.getNow("a")).toThrow("the client is closed")
+    expect(() => valueAtOnce(before, "a")).toThrow("the client is closed")
   })
 
   test("as a layer", () =>

@@ -4,6 +4,7 @@ import { composeTimestamp, EMPTY } from "@reefkv/wire"
 import { Effect } from "effect"
 import { toText } from "../../src/contract/Bytes.ts"
 import { type ConnectOptions, connect } from "../../src/facade/connect.ts"
+import { count, peekKeys } from "../../src/txn/reads/effectReads.ts"
 import type { TikvVersion } from "./Behaviour.ts"
 import { firstRelease } from "./firstRelease.ts"
 import { startTikv } from "./startTikv.ts"
@@ -52,9 +53,9 @@ test("TiKV gets a scan of keys instead of a count", async () => {
     await t.direct.transaction((tx) => {
       for (const key of ["a", "b", "c"]) tx.put(key, key)
     })
-    const direct = t.kv.snapshot().direct
-    expect((await direct.count({ start: EMPTY, end: EMPTY }, 10, false)).count).toBe(3)
-    expect(await direct.peekKeys({ start: EMPTY, end: EMPTY }, 10)).toHaveLength(3)
+    const { reader } = t.kv.snapshot()
+    expect(await Effect.runPromise(count(reader, { start: EMPTY, end: EMPTY }, 10))).toBe(3)
+    expect(await Effect.runPromise(peekKeys(reader, { start: EMPTY, end: EMPTY }, 10))).toHaveLength(3)
     expect(t.sent(/^KvScan$/)).toMatchObject([
       { keyOnly: true, countLimit: isOurs ? 10 : 0 },
       { keyOnly: true, showsReadable: isOurs }

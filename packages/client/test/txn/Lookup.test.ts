@@ -11,7 +11,7 @@ const restAfter = (keys: Array<string>, reverse: boolean, cut?: kvrpcpb.PageCut)
   const pairs = keys.map((key) => KvPair.create({ key: bytes(key), value: bytes("value") }))
   const reply = decode(ReadResponse, encode(ReadResponse, ReadResponse.create({ version: 7n, pairs, cut })))
   const lookup = { keys: [], page: { range: rangeOf("a", "z"), limit: 10, reverse } }
-  return lookedUpIn(makeKeyCodec("V1", "txn"), lookup, reply, rangeOf("", ""))!.rest
+  return lookedUpIn(makeKeyCodec("V1", "txn"), lookup, reply, rangeOf("", ""))!.page.rest
 }
 
 test("a short page ends its range only if the store has not cut it", () => {

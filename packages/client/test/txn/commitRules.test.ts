@@ -40,7 +40,7 @@ test("keys are read again in batches of at most 4 MiB", async () => {
   const readSet = new ReadSet()
   for (const [i, mib] of [3, 3, 1, 1].entries()) readSet.keys.set(`${i}`, { key, bytes: mib * 2 ** 20, isCopied: true })
   const sizes: Array<number> = []
-  const batchGet = (items) => Effect.sync(() => sizes.push(items.length) && new Map())
+  const batchGet = (items) => Effect.sync(() => sizes.push(items.length) && [])
   const txn = { recorded: { readSet }, writes: new WriteBuffer(), readsAt: () => ({ batchGet }) }
   await Effect.runPromise(checkReads(txn, 2n, { isPrewritten: true }))
   expect(sizes).toEqual([1, 2, 1])

@@ -2,10 +2,9 @@
 import { expect, test } from "bun:test"
 import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { Effect } from "effect"
-import { DirectReads } from "../../src/txn/reads/DirectReads.ts"
-import { firstBatchGet, firstGet, sendFirstRead } from "../../src/txn/reads/firstRead.ts"
+import { sendFirstRead } from "../../src/txn/reads/firstRead.ts"
 import { ReadTimestamp } from "../../src/txn/reads/ReadTimestamp.ts"
-import { SnapshotReads } from "../../src/txn/reads/SnapshotReads.ts"
+import { StoreReader } from "../../src/txn/reads/StoreReader.ts"
 
 const key = Uint8Array.of(97)
 
@@ -25,7 +24,7 @@ const start = () => {
   const timestamps = { hasWaitingMoment: false, takeAtOnce: (onTaken) => asked.push(onTaken) }
   const parts = { routing, timestamps, timestamp: (deadlineMs: number) => Effect.succeed(BigInt(deadlineMs)) }
   const ts = new ReadTimestamp(parts, () => 100)
-  const send = () => sendFirstRead(routing, ts, firstGet(key), 100, { onDeclined: () => events.push("declined") })
+  const send = () => sendFirstRead(routing, ts, { keys: [key] }, 100, (found) => events.push(found ?? "declined"))
   const wait = () => ts.takeAtOnce(() => events.push(ts.known))
   return { asked, events, firstReads, parts, send, ts, wait }
 }
@@ -34,9 +33,9 @@ test("other calls wait for the first read, and use its timestamp even if the sto
   const { asked, events, firstReads, send, ts, wait } = start()
   send()
   wait()
-  expect([asked, ts.isInFirstRead, ts.allowsFirstRead]).toEqual([[], true, false])
+  expect([asked, ts.allowsFirstRead]).toEqual([[], false])
   firstReads[0].onReply({ value: kvrpcpb.ReadResponse.create({ takenTs: 7n }) })
-  expect([events, asked, ts.isInFirstRead]).toEqual([["timer stopped", 7n, "declined"], [], false])
+  expect([events, asked]).toEqual([["timer stopped", 7n, "declined"], []])
 })
 
 test.each(["declined", "cancelled"])("after a first read was %s, the waiting calls ask the scheduler", (ending) => {
@@ -51,7 +50,7 @@ test.each(["declined", "cancelled"])("after a first read was %s, the waiting cal
 
 test.each([false, true])("a read from replicas is no first read: %p", (isReplicaRead) => {
   const { asked, firstReads, parts, ts } = start()
-  void new SnapshotReads(parts, undefined, ts, () => 100, { isReplicaRead }).getAsync(key)
+  new StoreReader(parts, undefined, ts, () => 100, { isReplicaRead }).read({ keys: [key] }, () => {})
   expect([firstReads.length, asked.length]).toEqual(isReplicaRead ? [0, 1] : [1, 0])
 })
 
@@ -59,23 +58,4 @@ test("the first timestamp stays, whether it was given or taken", () => {
   const { parts, ts } = start()
   expect([Effect.runSync(ts.take), ts.set(5n)]).toEqual([100n, 100n])
   expect(Effect.runSync(new ReadTimestamp(parts, () => 100, 3n).take)).toBe(3n)
-})
-
-test("direct reads fail once the client refuses calls", () => {
-  const check = () => {
-    throw new Error("closed")
-  }
-  expect(() => new DirectReads({ check }, () => ({ timestampNow: () => 1n })).timestampNow()).toThrow("closed")
-})
-
-test("after a first batch read, only the keys that the store left out are read again", () => {
-  const items = [{ key }, { key: Uint8Array.of(98) }]
-  const rests = []
-  const read = firstBatchGet(items, new Map(), (rest) => rests.push(rest))
-  expect([read.resultOf({ values: [key] }), rests]).toEqual([undefined, [items.slice(1)]])
-})
-
-test.each([false, true])("a range with buffered writes is not scanned synchronously: %p", (hasWrites) => {
-  const reads = new DirectReads({ check: () => {} }, () => ({ isInProcess: true }), { mayHave: () => hasWrites })
-  expect(reads.mayScanNow({ start: key, end: key })).toBe(!hasWrites)
 })

@@ -6,7 +6,7 @@ import { counterDueExtraBytes, keyBytesMax } from "../format/layout.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import { type Duration, millisOf } from "../time/duration.ts"
-import { type Change, canExpire, changeCounter, deleteStored, plainTotalNow, readCounter } from "./storedCounter.ts"
+import { type Change, canExpire, changeCounter, deleteStored, readCounter, readTotal } from "./storedCounter.ts"
 
 type Key = ReadonlyArray<KeyPart> | KeyPart
 
@@ -41,10 +41,8 @@ export const add = async (txn: StoreTransaction, key: Key, amount: bigint, optio
 export const deleteCounter = async (txn: StoreTransaction, key: Key): Promise<boolean> =>
   deleteStored(txn, txn.getForUpdate, storedKey(key, "counter"))
 
-export const total = async (source: ReadSource, key: Key): Promise<bigint> => {
-  const packed = storedKey(key, "counter")
-  return plainTotalNow(source, packed) ?? (await readCounter(source(), packed)).total
-}
+export const total = async (source: ReadSource, key: Key): Promise<bigint> =>
+  readTotal(source, storedKey(key, "counter"))
 
 export const expiresIn = async (reader: KvSnapshot, key: Key): Promise<number | undefined> =>
   (await readCounter(reader, storedKey(key, "counter"))).leftMs

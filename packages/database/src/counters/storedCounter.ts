@@ -23,7 +23,7 @@ import { msOf } from "../format/timestamps.ts"
 import { decodeValue, encodeValue } from "../format/values.ts"
 import { type ExpiryReader, onAlive, onOwnExpiry } from "../store/expiries.ts"
 import type { ReadSource } from "../store/ReadSource.ts"
-import { tryRead } from "../store/read.ts"
+import { type Found, readOnce } from "../store/read.ts"
 
 /** The mark is the CBOR tag 55799, which does not change the meaning of the value (RFC 8949, 3.4.6). */
 const mark = Uint8Array.of(0xd9, 0xd9, 0xf7)
@@ -57,9 +57,11 @@ const absent: Counter = { total: 0n, leftMs: undefined }
  */
 const changedWithoutTime = new WeakMap<ExpiryReader, Map<string, StoreTransaction["get"]>>()
 
+const keysOf = (packed: Uint8Array) => (canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
+
 /** Reads a counter. Like a row, a counter counts as expired if its expiry time is not after the reader's timestamp. */
 export const readCounter = async (reader: KvSnapshot & ExpiryReader, packed: Uint8Array): Promise<Counter> => {
-  const [value, found] = await reader.getMany(canExpire(packed) ? [packed, counterExpiryKey(packed)] : [packed])
+  const [value, found] = await reader.getMany(keysOf(packed))
   return (value && (await counterIn(reader, packed, value, found))) ?? absent
 }
 
@@ -88,15 +90,16 @@ export const counterIn = async (
   return { total: totalIn(value), leftMs }
 }
 
-/**
- * A fast path that returns the total of a counter without a TTL, if the store can answer synchronously. Otherwise
- * returns undefined. It is much faster than `readCounter`.
- */
-export const plainTotalNow = (source: ReadSource, packed: Uint8Array): bigint | undefined => {
-  const counter = tryRead(source, packed)
-  if (counter?.value === undefined) return counter && 0n
-  const expiry = canExpire(packed) ? tryRead(source, counterExpiryKey(packed)) : undefined
-  return expiry !== undefined && expiry.value === undefined ? totalIn(counter.value) : undefined
+/** Reads the total of a counter, for a call that reads nothing else. */
+export const readTotal = (source: ReadSource, packed: Uint8Array): bigint | Promise<bigint> => {
+  const totalOf = ({ reader, values }: Found): bigint | Promise<bigint> => {
+    const [value, expiry] = [values[0], values[1]]
+    if (value === undefined) return 0n
+    if (expiry === undefined) return totalIn(value)
+    return counterIn(reader ?? source(), packed, value, expiry).then((counter) => counter?.total ?? 0n)
+  }
+  const reading = readOnce(source, keysOf(packed))
+  return reading instanceof Promise ? reading.then(totalOf) : totalOf(reading)
 }
 
 export interface Change {

@@ -1,6 +1,6 @@
 /** What `open`, `connect` and `simulate` tell a database about its store and its surroundings. */
+import type { Reader } from "@reefkv/client"
 import type { OnEvent } from "../events/events.ts"
-import type { ReadSource } from "../store/ReadSource.ts"
 import type { Clock, PeekTime } from "../time/Clock.ts"
 import type { Backups } from "./BackupCalls.ts"
 import type { Database } from "./Database.ts"
@@ -20,8 +20,11 @@ export interface DatabaseOptions extends StandbyOptions {
   readonly timeoutMs?: number | undefined
   readonly onEvent: OnEvent
   readonly slowMs?: number | undefined
-  /** Reads the newest value of a key synchronously. Set only if the store is in this process. */
-  readonly newestNow?: ReadSource["newestNow"]
+  /**
+   * Reads the newest data without a snapshot. Set only if the store is in this process.
+   * @internal
+   */
+  readonly newest?: Reader
   /**
    * The clock for waits and leases. It must run at the same speed as the store's timestamps. The default is the real
    * clock.

@@ -19,15 +19,7 @@ import { withStandby } from "./standby.ts"
 export type Services = ReturnType<typeof makeServices>
 
 export const makeServices = (raw: Store, options: DatabaseOptions) => {
-  const {
-    clock = realClock,
-    isEmbedded = false,
-    leaseMs,
-    newestNow = () => undefined,
-    peekTime,
-    slowMs,
-    timeoutMs
-  } = options
+  const { clock = realClock, isEmbedded = false, leaseMs, newest, peekTime, slowMs, timeoutMs } = options
   const onEvent = guarded(options.onEvent)
   const standby = withStandby(raw, options, clock)
   const { background } = standby
@@ -42,9 +34,7 @@ export const makeServices = (raw: Store, options: DatabaseOptions) => {
   const writes: WriteQueue = new ProgramWrites(runs, clock, timeoutMs)
   const newSnapshot = queries.outside("a read method of db", () => runs.calling?.snapshotOf(store) ?? store.snapshot())
   const reader: ReadSource = Object.assign(newSnapshot, {
-    newestNow: queries.outside("a read method of db", (key: Uint8Array) =>
-      runs.calling === undefined ? newestNow(key) : undefined
-    )
+    newest: queries.outside("a read method of db", () => (runs.calling === undefined ? newest : undefined))
   })
   return {
     store,

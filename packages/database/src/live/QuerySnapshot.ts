@@ -2,7 +2,7 @@
  * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
  * function has returned.
  */
-import { type KvDirectReads, type KvSnapshot, recording, type Store } from "@reefkv/client"
+import { type KvSnapshot, type Reader, recording, type Store, withRead } from "@reefkv/client"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { RerunPlans } from "../calls/RerunPlans.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
@@ -16,6 +16,7 @@ import { errorIn } from "../errors/errors.ts"
 import type { KeyPart } from "../format/key.ts"
 import { msOf } from "../format/timestamps.ts"
 import { isQueue } from "../queues/definitions/queue.ts"
+import { keyReadsOf } from "../store/read.ts"
 import { partsOf, storedKey } from "../store/storedKey.ts"
 import type { DatabaseSnapshot } from "./DatabaseSnapshot.ts"
 import { Dependencies, readsMax } from "./Dependencies.ts"
@@ -46,7 +47,7 @@ export class QuerySnapshot {
   /** Takes a snapshot, and protects its MVCC versions from garbage collection until `end`. */
   constructor(store: Store, feeds: Feeds) {
     const snapshot = store.snapshot(recording(this.dependencies))
-    this.reader = this.guarded(store, snapshot)
+    this.reader = this.readerOf(store, snapshot)
     this.hold = snapshot.hold?.()
     this.feeds = feeds
   }
@@ -54,7 +55,7 @@ export class QuerySnapshot {
   /** Takes the timestamp, and returns the argument of the query. */
   async begin(shapes: Shapes, plans: RerunPlans): Promise<DatabaseSnapshot> {
     const { dependencies, reader } = this
-    dependencies.ts = await this.read(reader.timestamp)
+    dependencies.ts = await this.timestamp()
     const scope: CallScope = { isInRun: true }
     const view: DatabaseSnapshot = {
       in: (collection) => {
@@ -97,68 +98,54 @@ export class QuerySnapshot {
     return counter
   }
 
-  /**
-   * Wraps the snapshot's methods that collections and counters use, so that each read is counted, and fails after
-   * `end`.
-   */
-  private guarded(store: Store, snapshot: KvSnapshot): CountReader {
+  private async timestamp(): Promise<bigint> {
+    this.openReads += 1
+    try {
+      return await this.reader.timestamp()
+    } finally {
+      this.openReads -= 1
+    }
+  }
+
+  private readerOf(store: Store, snapshot: KvSnapshot): CountReader {
     const { dependencies } = this
-    const { direct } = snapshot
+    const guarded = (view: KvSnapshot) => withRead(view, this.guard(view.reader))
     return {
-      ...snapshot,
+      ...guarded(snapshot),
       readsShape: true,
-      direct: direct && this.guardedDirect(direct),
       live: {
         readsMax,
         dependOn: (range) => dependencies.dependOn(range),
         addExpiry: (expiresMs) => dependencies.addExpiry(expiresMs),
         // Estimates use a new snapshot, which records no dependency. They need not be from the run's timestamp.
-        estimate: (range, limit) =>
-          this.read(async () => (await store.snapshot().direct?.count(range, limit, false))?.count ?? 0),
-        peek: (key) => this.read(() => store.snapshot().get(key))
-      },
-      get: (key) => this.read(() => snapshot.get(key)),
-      getNow: (key) => (this.hasEnded ? undefined : snapshot.getNow(key)),
-      getMany: (keys) => this.read(() => snapshot.getMany(keys)),
-      scan: (options) => {
-        const scan = snapshot.scan(options)
-        return { ...scan, toArray: () => this.read(scan.toArray), pages: () => this.pagesOf(scan.pages()) }
+        estimate: async (range, limit) =>
+          (await keyReadsOf(guarded(store.snapshot())).count(range, limit, false)).count,
+        peek: (key) => guarded(store.snapshot()).get(key)
       }
     }
   }
 
-  private guardedDirect(direct: KvDirectReads): KvDirectReads {
-    return {
-      ...direct,
-      mayScanNow: (range) => !this.hasEnded && direct.mayScanNow(range),
-      lookUpNow: (lookup) => (this.hasEnded ? undefined : direct.lookUpNow(lookup)),
-      lookUpLater: (lookup) => this.read(async () => direct.lookUpLater(lookup)),
-      pages: (...args) => this.pagesOf(direct.pages(...args)),
-      count: (...args) => this.read(() => direct.count(...args)),
-      peekKeys: (...args) => this.read(() => direct.peekKeys(...args))
-    }
-  }
-
-  private async *pagesOf<Page>(all: AsyncIterable<Page>): AsyncGenerator<Page> {
-    const pages = all[Symbol.asyncIterator]()
-    const next = () => this.read(() => pages.next())
-    try {
-      for (let page = await next(); page.done !== true; page = await next()) yield page.value
-    } finally {
-      await pages.return?.()
-    }
-  }
-
-  private async read<A>(call: () => Promise<A>): Promise<A> {
-    if (this.hasEnded) throw errorIn("live", "the query has read after its function had returned. Await each read")
-    this.openReads += 1
-    try {
-      return await call()
-    } catch (error) {
-      if (isTransient(error)) this.failure ??= error
-      throw error
-    } finally {
-      this.openReads -= 1
+  /** Returns a read that is counted while it waits, and that fails after `end`. */
+  private guard(reader: Reader): Reader["read"] {
+    return (request, done) => {
+      if (this.hasEnded) throw errorIn("live", "the query has read after its function had returned. Await each read")
+      let isOpen = false
+      const close = (): void => {
+        if (isOpen) this.openReads -= 1
+        isOpen = false
+      }
+      const cancel = reader.read(request, (outcome) => {
+        close()
+        if (outcome instanceof Error && isTransient(outcome)) this.failure ??= outcome
+        done(outcome)
+      })
+      if (cancel === undefined) return undefined
+      isOpen = true
+      this.openReads += 1
+      return () => {
+        close()
+        cancel()
+      }
     }
   }
 }

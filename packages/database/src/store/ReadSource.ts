@@ -2,14 +2,14 @@
  * The source from which a call reads. It is declared outside read.ts, because the published type declarations include
  * it.
  */
-import type { FoundNow, KvSnapshot } from "@reefkv/client"
+import type { KvSnapshot, Reader } from "@reefkv/client"
 
 /** Returns the reader for a call: the same transaction or snapshot each time, or a new snapshot for the newest data. */
 export interface ReadSource {
   (): KvSnapshot
   /**
-   * Synchronously reads the value that a new snapshot would return. Returns undefined if the store cannot answer
-   * synchronously.
+   * Returns a reader that needs no snapshot, if the call reads the newest data of a store in this process.
+   * @internal
    */
-  readonly newestNow?: (key: Uint8Array) => FoundNow | undefined
+  readonly newest?: () => Reader | undefined
 }

@@ -1,10 +1,10 @@
 /** Work on many rows is bounded by their bytes, not only by their number. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import type { Kv, KvSnapshot } from "@reefkv/client"
-import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
+import type { Kv } from "@reefkv/client"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { keyvStore } from "../../../reefkv/src/keyv.ts"
+import { observed } from "../observed.ts"
 
 const count = 30
 const data = "x".repeat(300_000)
@@ -18,31 +18,13 @@ let most: number
 beforeEach(async () => {
   world = await virtualStore()
   most = 0
-  const measured = <Reader extends KvSnapshot>(reader: Reader, isSummed: boolean, read = { sum: 0 }): Reader => {
-    const note = <A>(found: A, values: ReadonlyArray<Uint8Array | undefined>): A => {
-      read.sum = (isSummed ? read.sum : 0) + values.filter((value) => (value?.length ?? 0) > data.length).length
-      most = Math.max(most, read.sum)
-      return found
-    }
-    const own: Partial<KvSnapshot> = {
-      get: (key) => reader.get(key).then((value) => note(value, [value])),
-      getMany: (keys) => reader.getMany(keys).then((values) => note(values, values)),
-      scan: (options) => {
-        const scan = reader.scan(options)
-        const iterate = async function* () {
-          for await (const entry of scan) yield note(entry, [entry[1]])
-        }
-        const pages = async function* () {
-          for await (const page of scan.pages()) yield page.map((entry) => note(entry, [entry[1]]))
-        }
-        return { ...scan, [Symbol.asyncIterator]: iterate, toArray: () => Array.fromAsync(iterate()), pages }
-      },
-      // A consumer reads through a view of its transaction. Without direct reads, all of them pass the methods above.
-      frozenView: () => measured(reader.frozenView(), true, read),
-      direct: undefined,
-      viewNow: () => undefined
-    }
-    return new Proxy(reader, { get: (_, name) => Reflect.get(Object.hasOwn(own, name) ? own : reader, name) })
+  const measured = (reader, isSummed: boolean) => {
+    let sum = 0
+    return observed(reader, (_, { entries, values }) => {
+      const all = [...values, ...(isSummed ? entries : entries.slice(0, 1)).map(([, value]) => value)]
+      sum = (isSummed ? sum : 0) + all.filter((value) => (value?.length ?? 0) > data.length).length
+      most = Math.max(most, sum)
+    })
   }
   const { store } = world
   const transaction: Kv["transaction"] = (body, options) =>
@@ -75,18 +57,15 @@ test("clearing a cache", async () => {
   expect(await Array.fromAsync(cache.iterator())).toEqual([])
 })
 
-notOnTikv("without direct reads, a search for ended leases reads values, and there it meets the backlog")(
-  "taking messages",
-  async () => {
-    const jobs = db.in(queue("jobs", { value: unchecked<string>() }))
-    let handled = 0
-    await using _ = jobs.consume(() => handled++, { concurrency: 100 })
-    // An idle consumer must not conclude that messages are small.
-    await world.clock.pause(11_000)
-    await db.transaction((tx) =>
-      Promise.all(Array.from({ length: count }, () => tx.in(queue("jobs", { value: unchecked() })).send(data)))
-    )
-    await world.clock.pause(6_000)
-    expect(handled).toBe(count)
-  }
-)
+test("taking messages", async () => {
+  const jobs = db.in(queue("jobs", { value: unchecked<string>() }))
+  let handled = 0
+  await using _ = jobs.consume(() => handled++, { concurrency: 100 })
+  // An idle consumer must not conclude that messages are small.
+  await world.clock.pause(11_000)
+  await db.transaction((tx) =>
+    Promise.all(Array.from({ length: count }, () => tx.in(queue("jobs", { value: unchecked() })).send(data)))
+  )
+  await world.clock.pause(6_000)
+  expect(handled).toBe(count)
+})

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test"
+import { withRead } from "@reefkv/client"
 import { kvrpcpb, services } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { notOnTikv } from "../../../../tests/product/tikv/target.ts"
@@ -55,7 +56,7 @@ const start = async () => {
       return { release: () => holds-- }
     }
     if (readError === undefined) return { ...real, hold }
-    return { ...real, hold, getNow: () => undefined, get: () => Promise.reject(readError) }
+    return withRead({ ...real, hold }, (_, done) => void done(readError))
   }
   db = world.process({}, { watch, snapshot })
   other = world.process()

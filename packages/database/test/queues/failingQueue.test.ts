@@ -8,6 +8,7 @@ import { laneOf } from "../../src/format/lanes.ts"
 import { queueKeys } from "../../src/format/messages.ts"
 import { QueueReader } from "../../src/inspect/browse/QueueReader.ts"
 import { findFailures } from "../../src/inspect/browse/queueFailures.ts"
+import { observed } from "../observed.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
@@ -192,18 +193,10 @@ describe("a purge of a group", () => {
     for (const dueMs of [laneOf({ group: "bob" }), 5_000, (await nowMs()) + 60_000]) await store(db, 50, dueMs)
     await sendMany(db, 2, () => ({ group: "ada" }))
     let scanned = 0
-    const snapshot = (options) => {
-      const real = world().store.snapshot(options)
-      const scan = (range) => ({
-        async *pages() {
-          for await (const page of real.scan(range).pages()) {
-            scanned += page.length
-            yield page
-          }
-        }
+    const snapshot = (options) =>
+      observed(world().store.snapshot(options), (_, { page }) => {
+        scanned += page.count
       })
-      return { ...real, scan, direct: undefined }
-    }
     expect([await world().process({}, { snapshot }).in(work).purgeGroup("ada"), scanned]).toEqual([2, 2])
   })
 

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect } from "bun:test"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type DatabaseEvent, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { msOf } from "../../src/format/timestamps.ts"
+import { observed } from "../observed.ts"
 
 export const work = queue("work", { value: unchecked<string>() })
 export const never = () => new Promise<never>(() => {})
@@ -25,21 +26,14 @@ export const jobWorld = () => {
   const start = () => {
     const cost = { writes: 0, scanned: 0, runs: 0 }
     let isDead = false
+    const onRead = (_, { page }) => {
+      cost.scanned += page.count
+    }
     const counting = (txn) =>
-      new Proxy(txn, {
-        get: (_, name) => {
+      new Proxy(observed(txn, onRead), {
+        get: (view, name) => {
           if (name === "put" || name === "delete") cost.writes += 1
-          if (name === "frozenView") return () => counting(txn.frozenView())
-          if (name === "direct") return undefined
-          if (name !== "scan") return Reflect.get(txn, name)
-          return (options) => ({
-            pages: async function* () {
-              for await (const page of txn.scan(options).pages()) {
-                cost.scanned += page.length
-                yield page
-              }
-            }
-          })
+          return Reflect.get(view, name)
         }
       })
     const transaction = (body, options) =>

@@ -1,10 +1,11 @@
 import { afterEach, beforeEach, expect, test } from "bun:test"
-import type { Kv, KvTransaction } from "@reefkv/client"
+import type { Kv } from "@reefkv/client"
 import { z } from "zod"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { type Consumer, collection, type Database, type Job, queue, unchecked } from "../../../reefkv/src/index.ts"
 import { unpackKey } from "../../src/format/key.ts"
 import { msOf } from "../../src/format/timestamps.ts"
+import { observed } from "../observed.ts"
 
 const mail = queue("mail", { value: z.object({ to: z.string() }) })
 const sent = collection("sent", { key: [String], value: unchecked<number>() })
@@ -244,19 +245,15 @@ test("a backlog is read from the last message on, not across the deleted ones ea
   const { add, got, until } = collector()
   const count = 50
   const starts: Array<number> = []
-  const recording = (txn: KvTransaction): KvTransaction => {
-    const frozen = () => {
-      const view = txn.frozenView()
-      const scan: KvTransaction["scan"] = (options) => {
-        const [, , kind, endMs] = unpackKey(options?.end as Uint8Array, [])
-        const isOfLanes = kind !== "waiting" || Number(endMs) <= 1
-        if (!isOfLanes) starts.push(Number(unpackKey(options?.start as Uint8Array, [])[3]))
-        return view.scan(options)
-      }
-      return { ...view, scan, direct: undefined }
-    }
-    return new Proxy(txn, { get: (_, name) => (name === "frozenView" ? frozen : Reflect.get(txn, name)) })
-  }
+  const frozen = (txn) =>
+    observed(txn.frozenView(), ({ page }) => {
+      if (page === undefined || page.form !== undefined) return
+      const [, , kind, endMs] = unpackKey(page.range.end, [])
+      const isOfLanes = kind !== "waiting" || Number(endMs) <= 1
+      if (!isOfLanes) starts.push(Number(unpackKey(page.range.start, [])[3]))
+    })
+  const recording = (txn) =>
+    new Proxy(txn, { get: (_, name) => (name === "frozenView" ? () => frozen(txn) : Reflect.get(txn, name)) })
   const transaction: Kv["transaction"] = (body, options) => store.transaction((txn) => body(recording(txn)), options)
   const nowMs = msOf(await store.snapshot().timestamp())
   await db.transaction(async (tx) => {

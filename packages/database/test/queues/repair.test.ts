@@ -1,5 +1,6 @@
 /** A consumer of 0.3 moved and deleted a message, copied its fields, and knew no other rows. These tests write as it did. */
 import { expect, test } from "bun:test"
+import { withRead } from "@reefkv/client"
 import { readShape, updateShape } from "../../src/collections/shapes/storedShape.ts"
 import { queueKeys, serialOf } from "../../src/format/messages.ts"
 import { jobWorld, none, work } from "./jobWorld.ts"
@@ -136,13 +137,12 @@ test("the jobs and the calls of a healthy queue do not wait for its repair", asy
   await unmark()
   const snapshot = (options) => {
     const real = world().store.snapshot(options)
-    const pages = async function* () {
-      await pause(60_000)
-      yield* []
+    const late = (request, done) => {
+      if (request.page === undefined) return real.reader.read(request, done)
+      void pause(60_000).then(() => real.reader.read(request, done))
+      return () => {}
     }
-    return options?.timestamp === undefined
-      ? real
-      : Object.assign(Object.create(real), { hold: undefined, direct: undefined, scan: () => ({ pages }) })
+    return options?.timestamp === undefined ? real : withRead({ ...real, hold: undefined }, late)
   }
   const jobs = world().process({}, { snapshot }).in(work)
   const got = []

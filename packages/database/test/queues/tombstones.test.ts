@@ -1,5 +1,6 @@
 /** What the scans of a consumer pass in a store that remembers nothing about deleted keys, as TiKV. */
 import { expect, test } from "bun:test"
+import { observed } from "../observed.ts"
 import { jobWorld, work } from "./jobWorld.ts"
 
 const { pause, start, world } = jobWorld()
@@ -9,28 +10,16 @@ const hex = (key: Uint8Array) => Buffer.from(key).toString("hex")
 const countingProcess = () => {
   const deleted = new Set<string>()
   const cost = { scans: 0, tombstones: 0 }
-  const scan = (view, options) => {
-    const toArray = async () => {
-      const entries = await view.scan(options).toArray()
-      const [from, to] = [hex(options.start), hex(entries[options.limit - 1]?.[0] ?? options.end)]
-      cost.scans += 1
-      for (const key of deleted) if (from <= key && key < to) cost.tombstones += 1
-      return entries
-    }
-    const pages = async function* () {
-      yield await toArray()
-    }
-    return { pages, toArray }
+  const onRead = ({ page }, { entries }) => {
+    if (page === undefined) return
+    const [from, to] = [hex(page.range.start), hex(entries[page.limit - 1]?.[0] ?? page.range.end)]
+    cost.scans += 1
+    for (const key of deleted) if (from <= key && key < to) cost.tombstones += 1
   }
-  const counting = (view) =>
-    new Proxy(view, {
-      get: (_, name) => {
-        if (name === "frozenView") return () => counting(view.frozenView())
-        if (name === "direct") return undefined
-        if (name === "scan") return (options) => scan(view, options)
-        if (name === "delete") return (key) => deleted.add(hex(key)) && view.delete(key)
-        return Reflect.get(view, name)
-      }
+  const counting = (txn) =>
+    new Proxy(observed(txn, onRead), {
+      get: (view, name) =>
+        name === "delete" ? (key) => deleted.add(hex(key)) && txn.delete(key) : Reflect.get(view, name)
     })
   const transaction = (body, options) => world().store.transaction((txn) => body(counting(txn)), options)
   return { cost, jobs: world().process({}, { transaction }).in(work) }

@@ -6,8 +6,9 @@ import { STORE_FEATURES } from "@reefkv/wire"
 import { Effect } from "effect"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { makeClients } from "../../../client/src/clients/makeClients.ts"
+import { StoreReader } from "../../../client/src/txn/reads/StoreReader.ts"
 import { clientsOfPart, formOf } from "../../../embedded/src/inProcess/StorePart.ts"
-import { entryPages, read } from "../../src/store/read.ts"
+import { entryPages, read, readOnce } from "../../src/store/read.ts"
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 const text = (value: Uint8Array | undefined) => value && new TextDecoder().decode(value)
@@ -70,8 +71,10 @@ describe.each([
   test("returns the value of a locked key as the first read of a call", async () => {
     const store = await connect(isRemote)
     await leaveLock()
-    const { value } = await read(() => store.snapshot(), bytes("e"))
-    expect(text(value)).toBe("new")
+    const source = Object.assign(() => store.snapshot(), {
+      newest: () => (isRemote ? undefined : store.txnClient.newest)
+    })
+    expect((await readOnce(source, [bytes("e")])).values.map(text)).toEqual(["new"])
   })
 
   test("returns the values of a locked key and of the keys after it", async () => {
@@ -106,7 +109,7 @@ test.each([
   }
   const snapshot = store.snapshot()
   // The spy keeps the hold reachable, so that the garbage collector cannot end it.
-  using holds = spyOn(snapshot, "hold")
+  using holds = spyOn(StoreReader.prototype, "hold")
   for await (const page of entryPages(snapshot, range, 10, false)) {
     if (keysOf(page) === "abc") expect(await isHolding()).toBe(true)
     if (leavesEarly) break

@@ -191,6 +191,8 @@ for (const [name, read] of Object.entries(readers)) {
     `a %s transaction that has read a ${name} commits in one phase`,
     async (kind) => {
       await using setup = await observed()
+      // The client learns the region.
+      await setup.kv.snapshot().scan().toArray()
       await setup.kv.transaction(async (tx) => {
         await read(tx)
         if (kind === "locking") await tx.lock(["b0"])

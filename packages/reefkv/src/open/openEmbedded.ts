@@ -57,7 +57,7 @@ export const openEmbedded = async (options: OpenOptions, onEvent: OnEvent): Prom
     slowMs,
     isEmbedded: directory !== undefined,
     onEvent,
-    newestNow: store.txnClient.newestNow,
+    newest: store.txnClient.newest,
     peekTime: store.embedded.peekTime,
     clock,
     ...ofBackup,

@@ -29,12 +29,19 @@ export const inSerializable: MutantsByName = {
     from: "commits.blocking(id, { ts, keys: stored, ranges: [] }) !== undefined",
     to: "false"
   },
-  "lookup-not-recorded": {
-    what: "a transaction does not check the keys and rows that KvRead has returned",
+  "key-not-recorded": {
+    what: "a transaction does not check the keys that it has read, through whichever interface",
+    workload,
+    in: "RecordedReads.add",
+    from: "readSet.addKey(keyAt(request, found, i), found.values[i])",
+    to: "void i"
+  },
+  "row-not-recorded": {
+    what: "a transaction does not check the rows that KvRead has returned with their index entries",
     workload: "lookups",
-    in: "RecordedReads.addLookup",
-    from: "this.readSet.addKey(key, values[i])",
-    to: "void key"
+    in: "RecordedReads.add",
+    from: "i < found.values.length",
+    to: "i < request.keys.length"
   },
   "store-skips-keys": {
     what: "the store commits in one phase without a look at the keys that were read, which allows write skew",
@@ -109,14 +116,14 @@ export const inSerializable: MutantsByName = {
   "limit-omits-last-row": {
     what: "the recorded range of a scan with a limit ends before its last row",
     workload,
-    in: "RecordedReads.onPage",
+    in: "RecordedReads.add",
     from: "nextKey(lastKey)",
     to: "lastKey"
   },
   "reverse-limit-omits-last-row": {
     what: "the recorded range of a reverse scan with a limit begins after its last row",
     workload,
-    in: "RecordedReads.onPage",
+    in: "RecordedReads.add",
     from: "{ start: lastKey, end }",
     to: "{ start: nextKey(lastKey), end }"
   },
@@ -150,9 +157,9 @@ export const inSerializable: MutantsByName = {
   "check-ignores-locks": {
     what: "the check reads past the locks of other transactions, which may commit before its timestamp",
     workload,
-    in: "SnapshotReads.reading",
-    from: "const conflict = this.giveWay?.(locks)",
-    to: `if (this.giveWay !== undefined) {
+    in: "OrdinaryReads.reading",
+    from: "const conflict = this.options.validation?.giveWay?.(locks)",
+    to: `if (this.options.validation?.giveWay !== undefined) {
       for (const { lockVersion } of locks) ignored.add(lockVersion)
       return attempt
     }

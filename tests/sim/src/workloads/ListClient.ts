@@ -39,7 +39,7 @@ const lastRequests = ["KvPrewrite", "KvPrewrite", "KvCommit", "KvPessimisticLock
 const collections = 0.02
 const historyMs = 1_500
 
-export type Reader = Pick<Transaction, "get" | "batchGet" | "scan" | "direct">
+export type Reader = Pick<Transaction, "get" | "batchGet" | "scan" | "reader">
 
 export interface DrawnTransaction {
   readonly options?: TransactionOptions

@@ -1,9 +1,8 @@
 /**
- * A variant of the workload `serializable` whose reads try the KvRead request first. A single list is read through an
- * index entry, which holds the last character of the list's key. The first read of a snapshot or transaction gets its
- * timestamp from the store.
+ * A variant of the workload `serializable` whose reads have several parts, and so are sent as KvRead. A single list is
+ * read through an index entry, which holds the last character of the list's key. Other reads include an index entry.
  */
-import type { KvError, LookedUp, Lookup, Transaction } from "@reefkv/client"
+import { type ReadRequest, reading, type Transaction } from "@reefkv/client"
 import { Effect, Result, Stream } from "effect"
 import type { Run } from "../Run.ts"
 import type { Workload } from "../Workload.ts"
@@ -18,54 +17,37 @@ const limitMax = 100
 
 const bytesOf = (key: unknown): Uint8Array => new TextEncoder().encode(String(key))
 
-const isTransaction = (reader: Reader): reader is Transaction => "put" in reader
-
-const lookUp = (reader: Reader, lookup: Lookup): Effect.Effect<LookedUp | undefined, KvError> =>
-  Effect.callback((resume) => {
-    const frozen = isTransaction(reader) ? reader.frozen() : undefined
-    const send = (frozen ?? reader).direct?.lookUpLater(lookup)
-    frozen?.release()
-    if (send === undefined) resume(Effect.undefined)
-    else
-      send(
-        (found) => resume(Effect.succeed(found)),
-        (error) => resume(Effect.fail(error))
-      )
-  })
-
-export const throughLookups = (run: Pick<Run, "count">, reader: Reader): Reader => {
-  const counted = <A>(name: string, result: A): A => {
-    run.count(name)
-    return result
-  }
+export const throughLookups = (run: Pick<Run, "count">, through: Reader): Reader => {
+  const lookUp = (name: string, request: ReadRequest) =>
+    reading(
+      through.reader,
+      () => request,
+      (found) => {
+        run.count(name)
+        return found
+      }
+    )
   return {
+    reader: through.reader,
     get: (key) => {
       const name = String(key)
-      return Effect.flatMap(
-        lookUp(reader, { keys: [bytesOf(`entry/${name.at(-1)}`)], rowPrefix: bytesOf(name.slice(0, -1)) }),
-        (found) =>
-          found?.values.length === 2
-            ? counted("rowLookups", Effect.succeed(found.values[1]))
-            : counted("ordinaryReads", reader.get(key))
-      )
+      const request = { keys: [bytesOf(`entry/${name.at(-1)}`)], rowPrefix: bytesOf(name.slice(0, -1)) }
+      return Effect.map(lookUp("rowLookups", request), ({ values }) => values[1])
     },
     batchGet: (given) => {
-      const keys = Array.from(given, bytesOf)
-      return Effect.flatMap(lookUp(reader, { keys }), (found) =>
-        found?.values.length === keys.length
-          ? counted("keyLookups", Effect.succeed([...found.values]))
-          : counted("ordinaryReads", reader.batchGet(keys))
-      )
+      const page = { range: { start: bytesOf("entry/"), end: bytesOf("entry0") }, limit: 1, reverse: false }
+      return Effect.map(lookUp("keyLookups", { keys: Array.from(given, bytesOf), page }), ({ values }) => [...values])
     },
     scan: (options = {}) => {
       const { end, limit = limitMax, reverse = false, start } = options
       const page = { range: { start: bytesOf(start), end: bytesOf(end) }, limit, reverse }
       return Stream.unwrap(
-        Effect.map(lookUp(reader, { keys: [], page }), (found) =>
-          found !== undefined && (found.rest === undefined || found.entries.length === limit)
-            ? counted("rangeLookups", Stream.fromIterable(found.entries))
-            : counted("ordinaryReads", reader.scan(options))
-        )
+        Effect.map(lookUp("rangeLookups", { keys: [bytesOf("entry/0")], page }), ({ entries, page: { rest } }) => {
+          const found = Stream.fromIterable(entries)
+          if (rest === undefined || entries.length === limit) return found
+          run.count("ordinaryReads")
+          return Stream.concat(found, through.scan({ ...rest, limit: limit - entries.length, reverse }))
+        })
       )
     }
   }

@@ -3,6 +3,7 @@
  * that write, and every increment of a counter that the read has not seen.
  */
 import type { ClientOptions, KvError, TxnClientService } from "@reefkv/client"
+import { reading } from "@reefkv/client"
 import type { Host, Rng } from "@reefkv/sim"
 import { Effect, Fiber, Scheduler, type Scope, Stream } from "effect"
 import type { Run } from "../Run.ts"
@@ -29,10 +30,11 @@ const increment = (client: TxnClientService): Effect.Effect<number, KvError> =>
 
 /** Reads the counter with the same steps as a table's `get`. */
 const readCounter = (client: TxnClientService): Effect.Effect<number, KvError> =>
-  Effect.suspend(() => {
-    const now = client.newestNow(counterKey)
-    return now === undefined ? client.snapshot().get(counterKey) : Effect.succeed(now.value)
-  }).pipe(Effect.map((value) => Number(textOf(value))))
+  reading(
+    client.newest,
+    () => ({ keys: [counterKey] }),
+    ({ values }) => Number(textOf(values[0]))
+  )
 
 export class WatchStarts {
   private readonly run: Run

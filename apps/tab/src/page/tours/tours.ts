@@ -172,7 +172,7 @@ const transaction: Tour = {
     {
       title: "Readers are not blocked",
       text: "A reader finds a lock, and checks the transaction's status at the primary key. The transaction has not committed, so the reader returns the previous value. The check also ensures that the transaction can only commit with a later timestamp than this read.",
-      code: "packages/client/src/txn/reads/SnapshotReads.ts",
+      code: "packages/client/src/txn/reads/OrdinaryReads.ts",
       commands: ["get user/0003"],
       speed: 0.1,
       until: { answered: true, forMs: 5_000 }

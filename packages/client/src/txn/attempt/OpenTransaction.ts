@@ -6,36 +6,32 @@
  *
  * The body (the transaction's function) can lock keys (BodyLocks.ts). While it holds locks, the transaction sends
  * heartbeats to their primary key, so that they do not expire. A retry can also hold locks that were taken before it
- * started (RerunLock.ts).
+ * started (RerunLock.ts). ReadingAttempt.ts has the reads.
  */
 
-import { hex, type kvrpcpb, mapKey, printable, timeoutText } from "@reefkv/wire"
-import { Effect, type Fiber, Stream } from "effect"
-import { countOf, keyItems, rangeOf } from "../../contract/arguments.ts"
-import { type Bytes, checkedKey, checkedValue, own, toKey } from "../../contract/Bytes.ts"
+import { hex, type kvrpcpb, printable, timeoutText } from "@reefkv/wire"
+import { Effect, type Fiber } from "effect"
+import { countOf, keyItems } from "../../contract/arguments.ts"
+import { checkedKey, checkedValue, own, toKey } from "../../contract/Bytes.ts"
 import { KvError, nothingWritten } from "../../contract/KvError.ts"
-import type { Isolation, TxnScanOptions } from "../../contract/options.ts"
+import type { Isolation } from "../../contract/options.ts"
 import type { Presumption } from "../../contract/TransactionOperations.ts"
-import { type BufferView, WriteBuffer } from "../buffer/WriteBuffer.ts"
+import { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import { answerDeadlineMs, type Call, isLastAttempt } from "../call/Call.ts"
 import type { Nesting, Run } from "../call/Nesting.ts"
 import type { TimeLimit } from "../call/TimeLimit.ts"
 import type { Watched } from "../call/Watchdog.ts"
 import { conflictAt, hasEnded, mustRead, reservedAt } from "../contract/txnErrors.ts"
-import { type Held, type Holder, holdEveryMs, someKey } from "../history/Holds.ts"
+import { type Held, type Holder, holdEveryMs } from "../history/Holds.ts"
 import { BodyLocks } from "../locks/BodyLocks.ts"
 import type { ClearLocks } from "../locks/clearLocks.ts"
 import { keepAlive, lockTtlMs, lockTtlMsMax } from "../locks/lockLife.ts"
-import { DirectReads } from "../reads/DirectReads.ts"
-import { LaterReads } from "../reads/LaterReads.ts"
 import { ReadTimestamp } from "../reads/ReadTimestamp.ts"
-import { RecordedReads } from "../reads/RecordedReads.ts"
-import type { Snapshot } from "../reads/Snapshot.ts"
-import { ownFound, type ReadOptions, SnapshotReads } from "../reads/SnapshotReads.ts"
 import type { Writing } from "../requests/commands.ts"
 import type { RerunLock } from "../retries/RerunLock.ts"
 import type { SharedRerunLock } from "../retries/SharedRerunLock.ts"
 import { Turn } from "../turns/Turn.ts"
+import { ReadingAttempt } from "./ReadingAttempt.ts"
 import type { CommitLimit, Transaction } from "./Transaction.ts"
 import type { TxnParts } from "./TxnParts.ts"
 
@@ -50,9 +46,7 @@ const graceMs = 10
  */
 const callsPerCheck = 256
 
-type Buffered = Pick<BufferView, "find">
-
-export class OpenTransaction implements Transaction, Holder, Run, Watched {
+export class OpenTransaction extends ReadingAttempt implements Transaction, Holder, Run, Watched {
   readonly writes: WriteBuffer
   readonly nesting: Nesting
   innerKeys: Run["innerKeys"]
@@ -92,15 +86,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   /** A copy of the rerun lock's `lockTs`, because a later attempt can reuse that lock and give it a timestamp. */
   private readonly rerunTs: bigint | undefined
   readonly isolation: Isolation
-  /**
-   * The reads that are validated at commit. A serializable transaction records all reads, and other transactions record
-   * only the reads that check references between rows.
-   */
-  recorded: RecordedReads | undefined
   readonly parts: TxnParts
   readonly clearLocks: ClearLocks
-  private snapshotReads: SnapshotReads | undefined
-  private later: LaterReads | undefined
   private readonly time: TimeLimit
   private onAbandoned: ((error: KvError) => void) | undefined
   private aborter: AbortController | undefined
@@ -111,9 +98,8 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   private announcedKeys = 0
   private announcedBytes = 0
   private lockTtlMs = lockTtlMs
-  private readonly start: ReadTimestamp
-  private bodyLocks: BodyLocks | undefined
-  private lastRead: Uint8Array = someKey
+  protected readonly start: ReadTimestamp
+  bodyLocks: BodyLocks | undefined
   private heartBeats: Fiber.Fiber<void> | undefined
 
   constructor(
@@ -123,6 +109,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     rerunLock?: RerunLock,
     sharedLock?: SharedRerunLock
   ) {
+    super()
     const { isolation, nesting, signal, time } = call
     this.begunMs = call.contention.attempts++ === 0 ? time.startMs : parts.routing.runner.nowMs()
     this.writes = new WriteBuffer(parts.routing.codec)
@@ -175,36 +162,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
     return ts === undefined || nowMs - this.lockTsMs < holdEveryMs / 2 ? undefined : { ts, key: this.lastRead }
   }
 
-  recordedReads(): RecordedReads {
-    this.recorded ??= new RecordedReads(undefined, this.parts, this.clearLocks, this.start, () => this.deadlineMs)
-    return this.recorded
-  }
-  private readsWith(isolation = this.isolation): SnapshotReads {
-    if (isolation === "serializable") return this.recordedReads()
-    this.snapshotReads ??= new SnapshotReads(this.parts, this.clearLocks, this.start, () => this.deadlineMs)
-    return this.snapshotReads
-  }
-
-  /** The read set for the snapshots that the body takes through `db`. */
-  get laterReads(): LaterReads {
-    this.later ??= new LaterReads(this)
-    return this.later
-  }
-  /**
-   * Makes the commit validate `laterReads`. Must be called when the body has returned. Keys that the body's own inner
-   * transactions have written are left out, because every run would conflict on them.
-   */
-  keepLaterReads(): void {
-    const { innerKeys, later } = this
-    if (later === undefined || later.isEmpty) return
-    this.recordedReads().readSet.addLater(later, [...(innerKeys?.keys() ?? [])])
-  }
-  /** Takes over the reads of an inner transaction that has written nothing, and whose snapshot is not older. */
-  addReadsOf({ commitLimits, recorded }: OpenTransaction): void {
-    if (!this.isOpen || recorded === undefined) return
-    this.laterReads.addInner(recorded.readSet)
-    if (this.isolation === "serializable") this.commitLimits = [...this.commitLimits, ...commitLimits]
-  }
   /**
    * Keeps the run from committing if its write of `key` may be based on a value that lacks its own earlier write. The
    * read can belong to a timer or another request that has only inherited the context of this run. So the function runs
@@ -246,27 +203,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       this.announcedBytes += countOf("bytes", bytes)
       this.time.allowFor(this.announcedKeys, this.announcedBytes)
       this.keepLocksFor(this.announcedKeys, this.announcedBytes)
-    }
-  }
-  get get(): Transaction["get"] {
-    return (key) => this.getIn(this.writes, key)
-  }
-  get getAsync(): Transaction["getAsync"] {
-    return (key) => this.getAsyncIn(this.writes, key)
-  }
-  get getNow(): Transaction["getNow"] {
-    return (key) => ownFound(this.viewNow(key))
-  }
-  get batchGet(): Transaction["batchGet"] {
-    return (keys) => this.batchGetIn(this.writes, keys)
-  }
-  get scan(): Transaction["scan"] {
-    return (options) => {
-      const viewing = Effect.acquireRelease(
-        Effect.sync(() => this.writes.view()),
-        (view) => Effect.sync(view.release)
-      )
-      return Stream.unwrap(Effect.flatMap(viewing, (view) => this.scanIn(view, options)))
     }
   }
   get put(): Transaction["put"] {
@@ -331,21 +267,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   get writtenKeyCount(): number {
     return this.writes.mark().written
   }
-  viewNow(key: Bytes): ReturnType<Snapshot["getNow"]> {
-    return this.viewNowIn(this.writes, key)
-  }
-  relyOnPresence(key: Uint8Array): void {
-    if (!this.isOpen) throw this.endedError()
-    if (this.writes.find(key) === undefined) this.recordedReads().readSet.addPresence(key)
-  }
-  relyOnAbsence(key: Uint8Array): void {
-    if (!this.isOpen) throw this.endedError()
-    if (this.writes.find(key) === undefined) this.recordedReads().readSet.addKey(key, undefined)
-  }
-  recordRead(key: Uint8Array, value: Uint8Array | undefined): void {
-    if (this.isolation === "serializable" && this.writes.find(key) === undefined)
-      this.recordedReads().readSet.addKey(key, value)
-  }
   retryAtOnce(): void {
     this.retriesAtOnce = this.rerunLock === undefined && this.sharedLock === undefined && !isLastAttempt(this.call)
   }
@@ -366,88 +287,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
         this.conflict ??= mustRead()
       }
     }
-  }
-  frozen(isolation?: Isolation): Snapshot & { release(): void } {
-    const view = this.writes.view()
-    const reads = (readable = this.lastRead): SnapshotReads => {
-      this.checkOpen()
-      this.lastRead = readable
-      return this.readsWith(isolation)
-    }
-    return {
-      direct: new DirectReads(this.parts.routing.runner, reads, view),
-      timestamp: Effect.suspend(() => this.timestamp),
-      get: (key) => this.getIn(view, key, isolation),
-      getAsync: (key) => this.getAsyncIn(view, key, isolation),
-      getNow: (key) => ownFound(this.viewNowIn(view, key, isolation)),
-      batchGet: (keys) => this.batchGetIn(view, keys, isolation),
-      scan: (options) => Stream.unwrap(this.scanIn(view, options, isolation)),
-      release: view.release
-    }
-  }
-
-  // ---- reads, of the buffer itself or of a view of it
-
-  private getIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["get"]> {
-    return this.started(() => {
-      const bytes = toKey(key)
-      this.lastRead = bytes
-      const known = writes.find(bytes)
-      if (known !== undefined) return Effect.succeed(known.value && own(known.value))
-      if (!this.isLocking(writes, bytes)) return this.readsWith(isolation).get(bytes)
-      return Effect.map(this.batchGetIn(writes, [bytes]), ([value]) => value)
-    })
-  }
-  private async getAsyncIn(writes: Buffered, key: Bytes, isolation?: Isolation): Promise<Uint8Array | undefined> {
-    this.checkOpen()
-    const bytes = toKey(key)
-    this.lastRead = bytes
-    const known = writes.find(bytes)
-    if (known !== undefined) return known.value && own(known.value)
-    if (!this.isLocking(writes, bytes)) return this.readsWith(isolation).getAsync(bytes)
-    return Effect.runPromise(this.getIn(writes, bytes), this.parts.routing.runOptions)
-  }
-  private viewNowIn(writes: Buffered, key: Bytes, isolation?: Isolation): ReturnType<Snapshot["getNow"]> {
-    this.checkOpen()
-    const bytes = checkedKey(key)
-    const known = writes.find(bytes)
-    if (known !== undefined) return { value: known.value }
-    return this.isLocking(writes, bytes) ? undefined : this.readsWith(isolation).viewNow(bytes)
-  }
-  private batchGetIn(writes: Buffered, keys: Iterable<Bytes>, isolation?: Isolation): ReturnType<Snapshot["batchGet"]> {
-    return this.started(() => {
-      const items = keyItems(keys)
-      this.lastRead = items[0]?.key ?? this.lastRead
-      const buffered = items.map(({ key }) => writes.find(key))
-      const isEarly = items.map(({ key }) => this.isLocking(writes, key))
-      return Effect.map(
-        this.readsWith(isolation).batchGet(items.filter((_, i) => buffered[i] === undefined)),
-        (found) =>
-          items.map(({ key }, i) => {
-            const known = buffered[i]
-            if (known !== undefined) return known.value && own(known.value)
-            const value = found.get(mapKey(key))
-            return isEarly[i] ? this.locks.afterEarlyRead(key, value) : value
-          })
-      )
-    })
-  }
-  /** True if an earlier call is still locking the key, so that a read must agree with the locked value. */
-  private isLocking(writes: Buffered, key: Uint8Array): boolean {
-    return writes === this.writes && this.bodyLocks?.isLocking(key) === true
-  }
-  private scanIn(
-    view: BufferView,
-    options: TxnScanOptions = {},
-    isolation?: Isolation
-  ): Effect.Effect<ReturnType<Snapshot["scan"]>, KvError> {
-    return this.started(() => {
-      // Remember a key that the client has the right to read. Holds.ts reads it to protect the snapshot from garbage
-      // collection.
-      const start = rangeOf(options)?.start
-      if (start !== undefined && start.length > 0) this.lastRead = start
-      return Effect.succeed(this.readsWith(isolation).scan(options, view))
-    })
   }
 
   // ---- for the client
@@ -512,16 +351,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
   }
 
   /**
-   * Returns a reader at `ts` for validating a serializable transaction. Its reads are not recorded, and ignore the
-   * transaction's own locks.
-   */
-  readsAt(ts: bigint, options?: Pick<ReadOptions, "giveWay" | "isCheck">): SnapshotReads {
-    const deadlineMs = () => this.deadlineMs
-    const at = new ReadTimestamp(this.parts, deadlineMs, ts, this.lockTsMs)
-    return new SnapshotReads(this.parts, this.clearLocks, at, deadlineMs, { ownTs: this.lockTs, ...options })
-  }
-
-  /**
    * Fails if versions at `startTs` may have been garbage-collected. TiKV accepts a transaction that started below the
    * GC safe point, although the records that would reveal its conflicts may have been deleted.
    */
@@ -537,23 +366,6 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       () => work,
       () => Effect.sync(() => holds.delete(this))
     )
-  }
-
-  /** Completes the read set. Fails if it has overflowed. */
-  settleReads(): Effect.Effect<void, KvError> {
-    const { recorded } = this
-    if (recorded === undefined) return Effect.void
-    return Effect.flatMap(recorded.settle(), () =>
-      recorded.readSet.isOverflowed ? Effect.fail(recorded.readSet.overflowError(this.isolation)) : Effect.void
-    )
-  }
-
-  canConflict(key: Uint8Array): boolean {
-    if (this.writes.canConflict(key)) return true
-    const readSet = this.recorded?.readSet
-    // A read through `db` does not count. It can belong to the same unawaited task as the inner write of its key.
-    const later = this.later?.keys.get(mapKey(key))
-    return readSet?.has(key) === true && (later === undefined || later !== readSet.keys.get(mapKey(key)))
   }
 
   /**
@@ -632,7 +444,7 @@ export class OpenTransaction implements Transaction, Holder, Run, Watched {
       return start()
     })
   }
-  private checkOpen(): void {
+  checkOpen(): void {
     if (++this.calls % callsPerCheck === 0 && this.parts.routing.runner.nowMs() >= this.dueMs) this.onDue()
     if (!this.isOpen) throw this.endedError()
   }

@@ -10,6 +10,7 @@ import type { Bytes } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Isolation, TransactionOptions } from "../../contract/options.ts"
 import type { TransactionOperations } from "../../contract/TransactionOperations.ts"
+import type { ViewReader } from "../reads/Reader.ts"
 import type { Snapshot } from "../reads/Snapshot.ts"
 
 /** A condition that the transaction depends on, with the last timestamp up to which it is known to hold. */
@@ -58,7 +59,7 @@ export interface Transaction extends Snapshot, TransactionOperations {
    * reads are never added to the read set. If it is "serializable", the commit validates its reads, whatever the
    * isolation of the transaction.
    */
-  frozen(isolation?: Isolation): Snapshot & { release(): void }
+  frozen(isolation?: Isolation): ViewReader & { release(): void }
 }
 
 /** The two ways to run a transaction. */

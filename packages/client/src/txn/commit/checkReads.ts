@@ -13,10 +13,10 @@ import { endsWithin, type KeyItem } from "../../contract/keys.ts"
 import type { Entry } from "../../contract/options.ts"
 import { holds } from "../../routing/RegionCache.ts"
 import { isKnownToHave } from "../../servers/abilities.ts"
+import type { ValidatingReads } from "../attempt/ReadingAttempt.ts"
 import { isLastAttempt } from "../call/Call.ts"
 import { conflictAt } from "../contract/txnErrors.ts"
 import type { Absence, CountRead, KeyRead, RangeRead, ReadSet } from "../reads/ReadSet.ts"
-import type { SnapshotReads } from "../reads/SnapshotReads.ts"
 import type { OnlyRead } from "./CommitPlan.ts"
 import type { CommittingTxn } from "./CommittingTxn.ts"
 import { type Conflict, conflict } from "./Outcome.ts"
@@ -61,13 +61,12 @@ export const needsCheck = ({ recorded, writes }: CommittingTxn): boolean => {
 
 /**
  * Returns the transaction's reads if the store that receives the mutations can validate them itself (unchangedReads.ts
- * in the storage package). Closes the read set, so that no further reads are added.
+ * in the storage package).
  */
 export const readsForStore = (txn: CommittingTxn, mutations: ReadonlyArray<KeyItem>): OnlyRead | undefined => {
   const { parts, recorded, startTs, writes } = txn
   if (recorded?.isSettled !== true || startTs === undefined || !isKnownToHave(parts.routing, "readChecks"))
     return undefined
-  recorded.close()
   const { absences, counts, isOverflowed, keys: singles, ranges: pages } = recorded.readSet
   if (isOverflowed || pages.length + counts.size + absences.size > CHECKED_RANGES_MAX) return undefined
   let keysInRanges = 0
@@ -148,11 +147,11 @@ class ReadCheck {
     return Effect.gen({ self: this }, function* () {
       const notCopied = batch.filter(({ isCopied }) => !isCopied)
       const before =
-        notCopied.length === 0 ? undefined : yield* this.txn.readsAt(this.startTs).batchGet(notCopied.map(keyOnly))
+        notCopied.length === 0 ? [] : yield* this.txn.readsAt(this.startTs).batchGet(notCopied.map(keyOnly))
       const now = yield* this.readsNow(undefined).batchGet(batch.map(keyOnly))
-      for (const { isCopied, isPresence, key, value } of batch) {
-        const id = mapKey(key)
-        const isSame = isPresence ? now.has(id) : isSameValue(isCopied ? value : before?.get(id), now.get(id))
+      let next = 0
+      for (const [i, { isCopied, isPresence, key, value }] of batch.entries()) {
+        const isSame = isPresence ? now[i] !== undefined : isSameValue(isCopied ? value : before[next++], now[i])
         if (!isSame) return yield* changedAt(key)
       }
     })
@@ -165,7 +164,7 @@ class ReadCheck {
         const id = mapKey(key)
         return !(this.isCheckedByStore(id) || (buffered !== undefined && this.txn.writes.had(id, buffered)))
       }
-      const scan = (reads: SnapshotReads) => Stream.filter(reads.scan({ ...range, keysOnly, reverse }), counts)
+      const scan = (reads: ValidatingReads) => Stream.filter(reads.scan({ ...range, keysOnly, reverse }), counts)
       const before = entries?.filter(counts) ?? (yield* Stream.runCollect(scan(this.txn.readsAt(this.startTs))))
       // Read at most one entry more than before. That is enough to prove a difference, however much the range has
       // grown.
@@ -182,8 +181,8 @@ class ReadCheck {
    * values.
    */
   private checkCount({ count, range, scanStart }: CountRead): Effect.Effect<void, KvError> {
-    return Effect.flatMap(this.readsNow(scanStart).count(range, count + 1, false), (now) => {
-      if (now.count === count) return Effect.void
+    return Effect.flatMap(this.readsNow(scanStart).count(range, count + 1), (now) => {
+      if (now === count) return Effect.void
       this.txn.contended = scanStart
       return Effect.fail(
         conflictAt(scanStart, "begins a range that was counted, and then changed by another transaction")
@@ -208,7 +207,7 @@ class ReadCheck {
   /**
    * Returns a reader at the validation timestamp. If it is used to repeat a scan, `scanStart` is that scan's start key.
    */
-  private readsNow(scanStart: Uint8Array | undefined): SnapshotReads {
+  private readsNow(scanStart: Uint8Array | undefined): ValidatingReads {
     const { txn } = this
     // To avoid a deadlock, abort instead of waiting for the lock of a newer transaction. The prewrite follows the same
     // rule.
@@ -233,7 +232,7 @@ class ReadCheck {
   }
 }
 
-const keyOnly = ({ key }: KeyRead) => ({ key })
+const keyOnly = ({ key }: KeyRead) => key
 
 const isSameValue = (a: Uint8Array | undefined, b: Uint8Array | undefined): boolean =>
   a === undefined || b === undefined ? a === b : equalBytes(a, b)

@@ -1,24 +1,15 @@
-/** The client's types for the requests and results of KvRead. The command is described in storage/src/txn/read.ts. */
-import { EMPTY, type KeyCodec, kvrpcpb, PairPage, StoreFeature } from "@reefkv/wire"
+/** Builds the requests of KvRead, and decodes its replies. The command is described in storage/src/txn/read.ts. */
+import { EMPTY, type KeyCodec, kvrpcpb, StoreFeature } from "@reefkv/wire"
 import { KvError } from "../../contract/KvError.ts"
 import { type Range, requestBounds } from "../../contract/keys.ts"
-import type { Entry } from "../../contract/options.ts"
 import type { Command } from "../../routing/Command.ts"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { entriesIn, type PageLimitNow, restOf } from "../../scan/pages.ts"
 import { commandFor, type ReadPoint, reading, type TxnReply } from "../requests/commands.ts"
+import { sizeOf } from "./Cursor.ts"
+import { type ReadRequest, ReadResult } from "./Reader.ts"
 
-export interface Lookup {
-  readonly keys: ReadonlyArray<Uint8Array>
-  /** The first entries of a range, up to the end of a region or of a full page. `limit` is 1 or more. */
-  readonly page?: { readonly range: Range; readonly limit: number; readonly reverse: boolean } | undefined
-  /**
-   * Asks for the rows that index entries point to. A row's key is this prefix followed by the entry's value. The
-   * entries are those of `page`. If there is no page, the first of `keys` is the only entry.
-   */
-  readonly rowPrefix?: Uint8Array | undefined
-  /** Lets a store in this process end its answer at this size. Other stores always get a limit. */
-  readonly pageLimit?: kvrpcpb.PageLimit | undefined
+export interface Lookup extends ReadRequest {
   /** Waits for the turn at the first key, or ends it. See turns/Turn.ts. */
   readonly turn?: "take" | "end" | undefined
   readonly turnWaitMs?: number | undefined
@@ -32,36 +23,6 @@ export interface FirstReadTurn {
    */
   ask(read: Lookup): Lookup
   onReply(read: Lookup, reply: kvrpcpb.ReadResponse): void
-}
-
-/** The result of a lookup. Its bytes must not be changed, because a store in this process may still use them. */
-export class LookedUp {
-  readonly ts: bigint
-  /**
-   * The values of the requested keys, followed by the values of the rows. The list ends early if the store could not
-   * read the rest immediately.
-   */
-  readonly values: ReadonlyArray<Uint8Array | undefined>
-  readonly page: PairPage
-  /** The part of the range that remains to be read after this page. */
-  readonly rest: Range | undefined
-  /** True if the store ended the page because it reached the size limit in bytes. */
-  readonly isFull: boolean
-  private views: ReadonlyArray<Entry> | undefined
-
-  constructor(ts: bigint, values: LookedUp["values"], page: PairPage, rest: Range | undefined, isFull = false) {
-    this.ts = ts
-    this.values = values
-    this.page = page
-    this.rest = rest
-    this.isFull = isFull
-  }
-
-  /** The entries of `page`, as views. */
-  get entries(): ReadonlyArray<Entry> {
-    this.views ??= this.page.views()
-    return this.views
-  }
 }
 
 const { APIVersion, Context, ReadResponse } = kvrpcpb
@@ -86,7 +47,7 @@ const requestOf = (
     keys: encoded,
     startKey: bounds?.startKey ?? EMPTY,
     endKey: bounds?.endKey ?? EMPTY,
-    limit: page?.limit ?? 0,
+    limit: page === undefined ? 0 : sizeOf(page),
     reverse: page?.reverse ?? false,
     rowPrefix: rowPrefix === undefined ? EMPTY : codec.encodeKey(rowPrefix),
     page: pageLimit,
@@ -98,38 +59,40 @@ const requestOf = (
 
 /**
  * Decodes a KvRead reply. Returns undefined if the store declined the lookup or reported an error. The caller then
- * falls back to the ordinary commands, which wait for locks or report the cause.
+ * falls back to the ordinary commands, which wait for locks or report the cause. The values end early if the store
+ * could not read the rest immediately.
  */
 export const lookedUpIn = (
   codec: KeyCodec,
   { page }: Lookup,
   reply: kvrpcpb.ReadResponse,
   region: Range
-): LookedUp | undefined => {
+): ReadResult | undefined => {
   const { absent, version: ts } = reply
   if (ts === 0n) return undefined
   const values =
     absent.length === 0 ? reply.values : reply.values.map((value, at) => (absent.includes(at) ? undefined : value))
-  if (page === undefined) return new LookedUp(ts, values, PairPage.empty, undefined)
+  if (page === undefined) return new ReadResult(ts, values)
   const entries = entriesIn(codec, reply)
   if (entries instanceof KvError || entries.endsAtError) return undefined
-  const last = entries.copyOfKey((reply.cut === undefined ? page.limit : entries.length) - 1)
-  return new LookedUp(ts, values, entries, restOf(page.range, region, last, page.reverse), reply.cut !== undefined)
+  const last = entries.copyOfKey((reply.cut === undefined ? sizeOf(page) : entries.length) - 1)
+  const rest = restOf(page.range, region, last, page.reverse)
+  return new ReadResult(ts, values, { entries, count: entries.length, rest })
 }
 
 /** Runs a lookup synchronously. Returns undefined if the store is in another process, or has declined the lookup. */
-export const lookUpNow = (
+export const lookUpInProcess = (
   { cache, codec, slot, stores }: Routing,
   lookup: Lookup,
   at: ReadPoint
-): LookedUp | undefined => {
+): ReadResult | undefined => {
   const { readNow } = stores
   if (readNow === undefined || slot.gate?.isOpen() === false) return undefined
   const { page } = lookup
   const anywhere = codec.api === "V2" ? inV2 : inV1
   const region =
     page === undefined ? anywhere : page.reverse ? cache.locateBefore(page.range.end) : cache.locate(page.range.start)
-  const reply = region && readNow(requestOf(codec, lookup, at, region, lookup.pageLimit))
+  const reply = region && readNow(requestOf(codec, lookup, at, region))
   return region && reply && lookedUpIn(codec, lookup, reply, region)
 }
 

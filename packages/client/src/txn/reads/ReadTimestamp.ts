@@ -63,15 +63,12 @@ export class ReadTimestamp {
    * True if a store may obtain the timestamp with the first read. That is not allowed while an earlier watch or
    * snapshot waits for its timestamp, because this timestamp could then be the lower one (Timestamps.ts).
    */
-  get mayComeFromStore(): boolean {
+  private get mayComeFromStore(): boolean {
     return this.acceptsAny && !this.parts.timestamps.needsScheduler
   }
   /** True if no call has requested the timestamp yet, and a store may obtain it. */
   get allowsFirstRead(): boolean {
     return this.ts === undefined && !this.isRequested && this.mayComeFromStore
-  }
-  get isInFirstRead(): boolean {
-    return this.waiting !== undefined
   }
   /**
    * Makes other calls wait for the first read. The caller must call `endFirstRead` afterwards, even if the read fails.

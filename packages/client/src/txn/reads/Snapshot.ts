@@ -4,8 +4,8 @@ import type { Block, BlockSince } from "../../backup/blocks.ts"
 import type { Bytes } from "../../contract/Bytes.ts"
 import type { KvError } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"
-import type { Entry, FoundNow, SnapshotOptions, TxnScanOptions } from "../../contract/options.ts"
-import type { DirectReads } from "./DirectReads.ts"
+import type { Entry, SnapshotOptions, TxnScanOptions } from "../../contract/options.ts"
+import type { Reader, ViewReader } from "./Reader.ts"
 
 /**
  * A view of the data at one timestamp. If a key is locked by a transaction that may have committed before that
@@ -19,13 +19,8 @@ export interface Snapshot {
    */
   readonly leadMs?: Effect.Effect<number, KvError>
   readonly get: (key: Bytes) => Effect.Effect<Uint8Array | undefined, KvError>
-  /** A promise version of `get`, for hot paths. It rejects with KvError. */
+  /** `get` for the function of `transactionAsync`. It rejects with KvError. */
   readonly getAsync: (key: Bytes) => Promise<Uint8Array | undefined>
-  /**
-   * A synchronous `get`, for a store in this process. Returns undefined if the key cannot be read immediately, and the
-   * caller must then use `get`. Throws KvError.
-   */
-  readonly getNow: (key: Bytes) => FoundNow | undefined
   /** One value or undefined for each key, in the order of the keys. */
   readonly batchGet: (keys: Iterable<Bytes>) => Effect.Effect<Array<Uint8Array | undefined>, KvError>
   /** Entries in key order, read page by page. */
@@ -33,21 +28,18 @@ export interface Snapshot {
   /**
    * Protects the snapshot from garbage collection until `release` is called, however long the pauses between its reads
    * are. Scans and transactions are protected automatically. `key` must be a key that the client has the right to read.
-   * It defaults to the start of the last scan.
+   * It defaults to the key of the last read.
    */
   readonly hold?: (key?: Bytes) => { release(): void }
-  /** The reads that only ReefKV's own packages use. A transaction has none, but the result of its `frozen` does. */
-  readonly direct?: DirectReads
+  /** The operation behind all these reads. ReefKV's own packages also call it directly. */
+  readonly reader: ViewReader
 }
 
 /** The reads of a client that belong to no transaction. */
 export interface TxnReads {
   readonly snapshot: (options?: SnapshotOptions) => Snapshot
-  /**
-   * Reads the newest value of one key synchronously, like `getNow` on a new snapshot, but without obtaining a
-   * timestamp. The value must not be changed, because the store may still use it.
-   */
-  readonly newestNow: (key: Uint8Array) => FoundNow | undefined
+  /** Reads each request like a new snapshot, if possible without obtaining a timestamp. */
+  readonly newest: Reader
   /** Reads the first block of the range as of the timestamp. Backups use this. */
   readonly readBlock: (range: Range, timestamp: bigint, since?: BlockSince) => Effect.Effect<Block, KvError>
   /**

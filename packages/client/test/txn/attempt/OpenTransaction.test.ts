@@ -4,16 +4,23 @@ import { getEventListeners } from "node:events"
 import { Effect, Stream } from "effect"
 import type { OpenTransaction } from "../../../src/txn/attempt/OpenTransaction.ts"
 import { holdEveryMs } from "../../../src/txn/history/Holds.ts"
+import { batchGet, get, getAsync, scan } from "../../../src/txn/reads/effectReads.ts"
+import { countWith } from "../../reads.ts"
 import { bytes, conflictOn, type Scripted, scripted, text } from "../scripted.ts"
 
 /** Runs `use` in a transaction, and reports a failed expectation. */
 const inside = async (t: Scripted, use, options = {}) => expect(await t.run(use, options)).toBe("committed")
 const never = () => new Promise(() => {})
 
+const readsOf = (reader) => ({
+  get: (key) => get(reader, key),
+  getAsync: (key) => getAsync(reader, key),
+  batchGet: (keys) => batchGet(reader, keys),
+  scan: (options) => scan(reader, options)
+})
 const reads = {
   get: (t, reader) => t.effect(reader.get("a")),
   getAsync: (_, reader) => reader.getAsync("a"),
-  getNow: async (_, reader) => reader.getNow("a")?.value,
   batchGet: async (t, reader) => (await t.effect(reader.batchGet(["a", "b"])))[0],
   scan: async (t, reader) => (await t.effect(Stream.runCollect(reader.scan({ start: "a", end: "b" }))))[0]?.[1]
 }
@@ -37,7 +44,7 @@ describe("reads", () => {
       ;(await read(t, txn)).fill(0)
       expect(text(await read(t, txn))).toBe("1")
       txn.delete("a")
-      expect([await read(t, txn), text(await read(t, frozen))]).toEqual([undefined, "1"])
+      expect([await read(t, txn), text(await read(t, readsOf(frozen)))]).toEqual([undefined, "1"])
     })
   })
 
@@ -73,7 +80,7 @@ describe("reads", () => {
       const t = scripted()
       await inside(t, async (txn) => {
         expect(txn.held(holdEveryMs)).toBeUndefined()
-        const count = () => t.effect(txn.frozen().direct.count({ start: bytes("a"), end: bytes("b") }, 9, false))
+        const count = () => t.effect(countWith(txn.reader, { start: bytes("a"), end: bytes("b") }, 9, false))
         await { ...reads, count }[name](t, txn)
         await t.effect(Stream.runCollect(txn.scan({ end: "b" })))
         expect([t.holds.has(txn), txn.held(holdEveryMs / 2 - 1)]).toEqual([true, undefined])
@@ -118,11 +125,11 @@ describe("an attempt", () => {
       frozen = txn.frozen()
     })
     const calls = [
-      ...Object.values(reads).flatMap((read) => [() => read(t, ended), () => read(t, frozen)]),
+      ...Object.values(reads).flatMap((read) => [() => read(t, ended), () => read(t, readsOf(frozen))]),
       ...["put", "insert", "delete", "limitCommit"].map((name) => async () => ended[name]("a", "1")),
       async () => ended.allowTimeFor(1, 1),
       async () => ended.relyOnPresence(bytes("a")),
-      async () => frozen.direct.timestampNow(),
+      async () => frozen.timestampNow(),
       () => t.effect(ended.lock([]))
     ]
     for (const call of calls) await expect(call()).rejects.toThrow("the transaction has ended")

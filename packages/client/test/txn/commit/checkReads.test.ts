@@ -4,8 +4,8 @@ import { CHECKED_KEYS_MAX, CHECKED_RANGES_MAX, composeTimestamp, EMPTY, mapKey }
 import { Effect, Stream } from "effect"
 import { WriteBuffer } from "../../../src/txn/buffer/WriteBuffer.ts"
 import { checkReads, needsCheck, readsForStore } from "../../../src/txn/commit/checkReads.ts"
+import type { Validation } from "../../../src/txn/reads/ReadParts.ts"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
-import type { ReadOptions } from "../../../src/txn/reads/SnapshotReads.ts"
 import { bytes, failure, newerTs, scripted, text } from "../scripted.ts"
 
 const rangeOf = (start: string, end: string) => ({ start: bytes(start), end: bytes(end) })
@@ -24,19 +24,14 @@ const transaction = (before = "", now = before) => {
     return {
       batchGet: (items) => {
         asked.push({ ts, keys: items.length, ...options })
-        return Effect.succeed(new Map(entries.map(([key, value]) => [mapKey(key), value])))
+        return Effect.succeed(items.map((key) => entries.find(([one]) => mapKey(one) === mapKey(key))?.[1]))
       },
       scan: () => Stream.fromIterable(entries),
-      count: (_, limit: number) => Effect.succeed({ count: Math.min(limit, keys.length) }),
+      count: (_, limit: number) => Effect.succeed(Math.min(limit, keys.length)),
       peekKeys: (_, limit: number) => Effect.succeed(keys.slice(0, limit))
     }
   }
-  const recorded = {
-    readSet,
-    isSettled: true,
-    isClosed: false,
-    close: () => Object.assign(recorded, { isClosed: true })
-  }
+  const recorded = { readSet, isSettled: true }
   return { parts, recorded, readSet, writes, readsAt, asked, startTs: 1n, contended: undefined }
 }
 const changedKey = (txn, isPrewritten = true) => text(Effect.runSync(checkReads(txn, 2n, { isPrewritten }))?.error.key)
@@ -100,7 +95,6 @@ describe("the store", () => {
     const txn = transaction()
     read(txn)
     expect(readsForStore(txn, [{ key: bytes("a") }]) !== undefined).toBe(expected)
-    if (expected) expect(txn.recorded.isClosed).toBe(true)
   })
 
   const serializable = { isolation: "serializable" }
@@ -145,7 +139,7 @@ describe("the store", () => {
     const body = async (txn) => {
       const ts = await t.effect(txn.timestamp)
       if (limitAfter !== undefined) txn.limitCommit({ timestamp: ts + 2n + limitAfter })
-      txn.recordedReads().relyOn("none", { rangeAt: (at) => rangeOf("a", `b${at}`) })
+      txn.recordedReads().readSet.addAbsence("none", { rangeAt: (at) => rangeOf("a", `b${at}`) })
       txn.put("a", "new")
     }
     await t.run(body)
@@ -243,7 +237,7 @@ describe("the client", () => {
     const txn = transaction()
     txn.readSet.addCount({ count: 0, range: rangeOf("a", "z"), scanStart })
     const { readsAt } = txn
-    let giveWay: ReadOptions["giveWay"]
+    let giveWay: Validation["giveWay"]
     txn.readsAt = (ts, options) => {
       giveWay = options.giveWay
       return readsAt(ts, options)

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test"
 import { kvrpcpb, makeKeyCodec } from "@reefkv/wire"
 import { toBytes } from "../../../src/contract/Bytes.ts"
-import { lookedUpIn, lookUpNow, lookupCommand } from "../../../src/txn/reads/Lookup.ts"
+import { lookedUpIn, lookUpInProcess, lookupCommand } from "../../../src/txn/reads/Lookup.ts"
 import { plainRead } from "../../../src/txn/requests/commands.ts"
 import { lockOn, pairOf, rangeOf, start, textOf } from "./fakeStore.ts"
 
@@ -12,8 +12,8 @@ test("a lookup tells an absent key from an empty value", () => {
   const t = start({ isInProcess: true })
   const empty = toBytes("")
   t.replies.push({ version: 7n, values: [empty, empty], absent: [0] })
-  const found = lookUpNow(t.routing, { keys: [toBytes("y"), toBytes("z")] }, at)
-  expect([found.ts, found.values, found.entries, found.rest]).toEqual([7n, [undefined, empty], [], undefined])
+  const found = lookUpInProcess(t.routing, { keys: [toBytes("y"), toBytes("z")] }, at)
+  expect([found.ts, found.values, found.entries, found.page.rest]).toEqual([7n, [undefined, empty], [], undefined])
   expect(t.requests[0]).toMatchObject({ keys: [toBytes("y"), toBytes("z")], limit: 0, version: 7n })
 })
 
@@ -24,8 +24,8 @@ test.each([
   [1, true, "d", rangeOf("a", "d")]
 ])("a page ends at its limit or its region: limit %d, reverse %p", (limit, reverse, keys, rest) => {
   const t = start({ isInProcess: true, keys: [..."abcd"], splits: ["c"] })
-  const found = lookUpNow(t.routing, pageOf(limit, reverse), at)
-  expect([found.entries.map(([key]) => textOf(key)).join(""), found.rest, found.isFull]).toEqual([keys, rest, false])
+  const found = lookUpInProcess(t.routing, pageOf(limit, reverse), at)
+  expect([found.entries.map(([key]) => textOf(key)).join(""), found.page.rest]).toEqual([keys, rest])
   const { before, key } = lookupCommand(t.routing.codec, pageOf(limit, reverse), at, () => undefined)
   expect([textOf(key), before]).toEqual([reverse ? "x" : "a", reverse])
 })
@@ -42,21 +42,24 @@ test.each([
 test("a synchronous lookup needs a store in this process, and a page also needs a cached region", () => {
   const [remote, embedded] = [start(), start({ isInProcess: true })]
   embedded.routing.cache.locate = () => undefined
-  expect([remote, embedded].map(({ routing }) => lookUpNow(routing, pageOf(9), at))).toEqual([undefined, undefined])
-  expect(lookUpNow(embedded.routing, { keys: [toBytes("a")] }, at).values).toEqual([toBytes("A")])
+  expect([remote, embedded].map(({ routing }) => lookUpInProcess(routing, pageOf(9), at))).toEqual([
+    undefined,
+    undefined
+  ])
+  expect(lookUpInProcess(embedded.routing, { keys: [toBytes("a")] }, at).values).toEqual([toBytes("A")])
 })
 
 test("a synchronous lookup has no result if the store cannot answer at once", () => {
   const { routing } = start({ isInProcess: true })
   routing.stores.readNow = () => undefined
-  expect(lookUpNow(routing, pageOf(9), at)).toBeUndefined()
+  expect(lookUpInProcess(routing, pageOf(9), at)).toBeUndefined()
 })
 
 test("with API V2, keys and the prefix of rows are sent with their keyspace", () => {
   const t = start({ isInProcess: true })
   const codec = makeKeyCodec("V2", "txn", 3)
   const [key, rowPrefix] = [toBytes("a"), toBytes("r")]
-  lookUpNow({ ...t.routing, codec }, { keys: [key], rowPrefix }, at)
+  lookUpInProcess({ ...t.routing, codec }, { keys: [key], rowPrefix }, at)
   expect(t.requests[0]).toMatchObject({
     keys: [codec.encodeKey(key)],
     rowPrefix: codec.encodeKey(rowPrefix),

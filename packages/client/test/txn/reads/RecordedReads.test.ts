@@ -6,28 +6,30 @@ import { toBytes } from "../../../src/contract/Bytes.ts"
 import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { RecordedReads } from "../../../src/txn/reads/RecordedReads.ts"
 import { idle, promptly } from "../SteppedTime.ts"
-import { down, pairOf, rangeOf, start, textOf, viewOf } from "./fakeStore.ts"
+import { down, manyKeys, pairOf, rangeOf, start, textOf, viewOf } from "./fakeStore.ts"
 
 const [a, z] = [toBytes("a"), toBytes("z")]
 const range = rangeOf("a", "x")
 
-const recorded = (store = {}) => {
+const recorded = (writes?, store = {}) => {
   const [t, set] = [start({ features: StoreFeature.read, ...store }), new ReadSet()]
+  const recording = new RecordedReads(set)
   t.ts.set(7n)
   return Object.assign(t, {
     set,
-    reads: new RecordedReads(set, t.parts, t.clearLocks, t.ts, t.deadlineMs),
+    recording,
+    reads: t.reads({ recorded: recording, writes }),
     keys: () => [...set.keys.values()].map(({ key, value }) => `${textOf(key)}=${textOf(value)}`),
     ranges: () => set.ranges.map((read) => read.range)
   })
 }
-const send = (reads, lookup) => new Promise((resolve, reject) => reads.send(lookup, resolve, reject))
+const send = (reads, lookup) => Effect.runPromise(reads.read(lookup))
 
 const readsOfKeys = [
   ["get", (reads, key) => Effect.runPromise(reads.get(key))],
   ["getAsync", (reads, key) => reads.getAsync(key)],
-  ["batchGet", (reads, key) => Effect.runPromise(reads.batchGet([{ key }]))],
-  ["send", (reads, key) => send(reads, { keys: [key] })]
+  ["batchGet", (reads, key) => Effect.runPromise(reads.batchGet([key, key]))],
+  ["KvRead", (reads, key) => send(reads, { keys: [key], page: { range, limit: 1, reverse: false } })]
 ]
 const readsOfRanges = [
   ["scan", (reads) => Effect.runPromise(Stream.runDrain(reads.scan(range)))],
@@ -47,28 +49,31 @@ test.each([...readsOfKeys, ...readsOfRanges])(
     t.slow.store = true
     t.replies.push(down)
     const ends = Promise.allSettled([read(t.reads, a), read(t.reads, z)])
-    const settling = t.time.fork(t.reads.settle())
+    const settling = t.time.fork(t.recording.settle())
     for (const answer of t.late.store) {
       await idle()
-      expect([t.reads.isSettled, settling.pollUnsafe()]).toEqual([false, undefined])
+      expect([t.recording.isSettled, settling.pollUnsafe()]).toEqual([false, undefined])
       answer()
     }
     await t.time.join(settling)
-    expect([t.reads.isSettled, t.set.isEmpty]).toEqual([true, false])
+    expect([t.recording.isSettled, t.set.isEmpty]).toEqual([true, false])
     expect((await promptly(ends)).map(({ status }) => status)).toEqual(["rejected", "fulfilled"])
   }
 )
 
-test("after settling, no range or condition can be added", async () => {
-  const [t, embedded] = [recorded(), recorded({ isInProcess: true })]
-  const mayLookUp = () => [t.reads.maySend({ keys: [a] }), embedded.reads.lookUpNow({ keys: [a] }) !== undefined]
-  expect([...mayLookUp(), embedded.reads.maySend({ keys: [a] })]).toEqual([true, true, false])
-  t.reads.relyOn("early", {})
-  for (const { reads } of [t, embedded]) await t.run(reads.settle())
-  expect(mayLookUp()).toEqual([false, false])
-  for (const [, read] of readsOfRanges) await expect(promptly(read(t.reads))).rejects.toThrow("has ended")
-  expect(() => t.reads.relyOn("late", {})).toThrow("has ended")
-  expect([...t.set.absences.keys()]).toEqual(["early"])
+test("a cancelled read does not delay the settling", () => {
+  const t = recorded()
+  t.slow.store = true
+  const cancel = t.reads.reader.read({ keys: [a] }, () => {})
+  expect(t.recording.isSettled).toBe(false)
+  cancel()
+  expect([t.recording.isSettled, t.set.isEmpty]).toEqual([true, true])
+})
+
+test.each([16, 17])("a set that is created late has all %d reads", async (count) => {
+  const [t, recording] = [start({ isInProcess: true }), new RecordedReads()]
+  for (const key of manyKeys(count)) await t.reads({ recorded: recording }).getAsync(key)
+  expect(recording.readSet.keys.size).toBe(count)
 })
 
 test.each([
@@ -79,28 +84,28 @@ test.each([
 ])("a page with the limit %d records its range only up to that limit: reverse %p", async (limit, reverse, seen) => {
   const [scanning, looking] = [recorded(), recorded()]
   await scanning.collect(scanning.reads.scan({ ...range, limit, reverse }))
-  await promptly(send(looking.reads, { keys: [], page: { range, limit, reverse } }))
+  await promptly(send(looking.reads, { keys: [z], page: { range, limit, reverse } }))
   expect([scanning.ranges(), looking.ranges()]).toEqual([[seen], [seen]])
   expect(looking.set.ranges).toEqual(scanning.set.ranges)
 })
 
 test("a scan that reaches its limit at a buffered write records the range up to that write", async () => {
-  const t = recorded()
   const writes = viewOf({ aa: "1", ab: "2" })
-  expect(await t.collect(t.reads.scan({ ...range, limit: 2 }, writes))).toEqual(["a=A", "aa=1"])
+  const t = recorded(writes)
+  expect(await t.collect(t.reads.scan({ ...range, limit: 2 }))).toEqual(["a=A", "aa=1"])
   expect(t.set.ranges).toMatchObject([
     { range: rangeOf("a", "aa\0"), buffered: writes.mark, entries: [[a, toBytes("A")]] }
   ])
 })
 
 test("a scan that has asked for extra entries records none beyond its limit", async () => {
-  const t = recorded()
-  await t.collect(t.reads.scan({ ...range, limit: 1 }, viewOf({ a: undefined })))
+  const t = recorded(viewOf({ a: undefined, d: "1" }))
+  await t.collect(t.reads.scan({ ...range, limit: 1 }))
   expect(t.ranges()).toEqual([rangeOf("a", "a\0"), rangeOf("a\0", "b\0")])
 })
 
 test("a count records each region's part", async () => {
-  const t = recorded({ splits: ["c"] })
+  const t = recorded(undefined, { splits: ["c"] })
   await t.run(t.reads.count(range, 9, false))
   expect([...t.set.counts.values()]).toEqual([
     { range: rangeOf("a", "c"), count: 2, scanStart: a },
@@ -108,12 +113,11 @@ test("a count records each region's part", async () => {
   ])
 })
 
-test("a lookup records the rows that its index entries point to, and nothing if it is declined", async () => {
+test("a lookup records the rows that its index entries point to", async () => {
   const t = recorded()
   const [rowPrefix, page] = [toBytes("row/"), { range: rangeOf("b", "x"), limit: 9, reverse: false }]
   const values = ["A", "1", "2"].map(toBytes)
-  t.replies.push({}, { version: 7n, values: values.slice(0, 2) })
-  expect([await promptly(send(t.reads, { keys: [a] })), t.set.isEmpty]).toEqual([undefined, true])
+  t.replies.push({ version: 7n, values: values.slice(0, 2) })
   await promptly(send(t.reads, { keys: [a], rowPrefix }))
   t.replies.push({ version: 7n, values, pairs: [pairOf("b"), pairOf("c")] })
   await promptly(send(t.reads, { keys: [a], page, rowPrefix }))

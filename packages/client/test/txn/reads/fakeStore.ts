@@ -4,10 +4,14 @@ import { Effect, Stream } from "effect"
 import { toBytes, toText } from "../../../src/contract/Bytes.ts"
 import { KvError } from "../../../src/contract/KvError.ts"
 import { Runner } from "../../../src/routing/Runner.ts"
+import { TransactionReader } from "../../../src/txn/attempt/TransactionReader.ts"
 import { WriteBuffer } from "../../../src/txn/buffer/WriteBuffer.ts"
+import { batchGet, get, getAsync, peekKeys, scan } from "../../../src/txn/reads/effectReads.ts"
 import { ReadTimestamp } from "../../../src/txn/reads/ReadTimestamp.ts"
-import { SnapshotReads } from "../../../src/txn/reads/SnapshotReads.ts"
+import { SnapshotReader } from "../../../src/txn/reads/SnapshotReader.ts"
+import { StoreReader } from "../../../src/txn/reads/StoreReader.ts"
 import { TxnRequests } from "../../../src/txn/requests/TxnRequests.ts"
+import { countWith, readWith } from "../../reads.ts"
 import { SteppedTime } from "../SteppedTime.ts"
 
 export const timeoutMs = 1_000
@@ -179,6 +183,25 @@ export const start = ({
     })
   const deadlineMs = () => time.nowMs + timeoutMs
   const ts = new ReadTimestamp(parts, deadlineMs)
+  /** With `writes`, the reads are those of a transaction. */
+  const reads = ({ recorded, until = deadlineMs, writes, ...options } = {}) => {
+    const store = new StoreReader(parts, clearLocks, ts, until, options)
+    const txn = { checkOpen: () => {}, recordedReads: () => recorded }
+    const reader = writes
+      ? new TransactionReader(txn, store, "serializable", writes)
+      : new SnapshotReader(store, recorded)
+    return {
+      store,
+      reader,
+      read: (request) => readWith(reader, request),
+      get: (key) => get(reader, key),
+      getAsync: (key) => getAsync(reader, key),
+      batchGet: (keys) => batchGet(reader, keys),
+      scan: (range) => scan(reader, range),
+      count: (range, limit, reverse) => countWith(reader, range, limit, reverse),
+      peekKeys: (range, limit) => peekKeys(reader, range, limit)
+    }
+  }
 
   return Object.assign(t, {
     time,
@@ -188,7 +211,7 @@ export const start = ({
     clearLocks,
     deadlineMs,
     ts,
-    reads: (options = {}) => new SnapshotReads(parts, clearLocks, ts, deadlineMs, options),
+    reads,
     /** The given field of each request so far. */
     sent: (field = "name") => t.requests.map((request) => request[field]),
     held: () => [...t.holds].map((held) => held()),

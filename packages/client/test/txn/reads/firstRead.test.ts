@@ -8,7 +8,7 @@ import { down, manyKeys, schedulerTs, start, storeTs, textOf, timeoutMs } from "
 
 const features = StoreFeature.read | StoreFeature.timestamp
 const a = toBytes("a")
-const batchGet = (t, keys) => t.run(t.reads().batchGet([...keys].map((key) => ({ key: toBytes(key) }))))
+const batchGet = (t, keys) => t.run(t.reads().batchGet([...keys]))
 
 describe.each([
   ["get", (t) => promptly(Effect.runPromise(t.reads().get(a)))],
@@ -20,7 +20,6 @@ describe.each([
     t.routing.pd.onStoreTimestamp = () => storeTimestamps++
     expect([await get(t), await get(t)]).toEqual([toBytes("A"), toBytes("A")])
     expect([t.sent(), t.sent("version"), t.asked, storeTimestamps]).toEqual([["read", "get"], [0n, storeTs], [], 1])
-    expect(t.ts.isInFirstRead).toBe(false)
   })
 
   test("returns a copy of the value", async () => {
@@ -88,8 +87,8 @@ test("an interrupted first read is cancelled, and no longer delays other calls",
 test("a first batch get returns the keys that exist, and reads again only those that were left out", async () => {
   const t = start({ features })
   t.replies.push({ version: storeTs, values: [toBytes("first"), toBytes("")], absent: [1] })
-  expect(Object.fromEntries(await batchGet(t, "azc"))).toStrictEqual({ a: toBytes("first"), c: toBytes("C") })
-  expect(t.sent("keys").map((keys) => keys.map(textOf).join(""))).toEqual(["azc", "c"])
+  expect((await batchGet(t, "azcb")).map(textOf)).toStrictEqual(["first", undefined, "C", "B"])
+  expect(t.sent("keys").map((keys) => keys.map(textOf).join(""))).toEqual(["azcb", "cb"])
 })
 
 test.each([
@@ -98,7 +97,7 @@ test.each([
   [129, ["batchGet"]]
 ])("a first batch get of %d keys sends %p", async (count, sent) => {
   const t = start({ features, keys: manyKeys(count) })
-  expect([(await batchGet(t, manyKeys(count))).size, t.sent()]).toEqual([count, sent])
+  expect([(await batchGet(t, manyKeys(count))).filter(Boolean).length, t.sent()]).toEqual([count, sent])
 })
 
 test.each([

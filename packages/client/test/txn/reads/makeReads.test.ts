@@ -8,6 +8,7 @@ import { ReadSet } from "../../../src/txn/reads/ReadSet.ts"
 import { recording } from "../../../src/txn/reads/RecordedReads.ts"
 import { TimestampFloor } from "../../../src/txn/requests/TimestampFloor.ts"
 import { Timestamps } from "../../../src/txn/requests/Timestamps.ts"
+import { valueAtOnce, withoutTimestamp } from "../../reads.ts"
 import { idle } from "../SteppedTime.ts"
 import { down, rangeOf, schedulerTs, start } from "./fakeStore.ts"
 
@@ -27,28 +28,29 @@ test("a snapshot returns a batch in the order of its keys, and records it if ask
 
 test("the newest value is read without a timestamp, except while a watch waits for its own", () => {
   const t = client({ isInProcess: true })
-  expect([t.newestNow(a), t.sent("version"), t.asked]).toEqual([{ value: toBytes("A") }, [TIMESTAMP_MAX], []])
+  expect([withoutTimestamp(t, a), t.sent("version"), t.asked]).toEqual([{ value: toBytes("A") }, [TIMESTAMP_MAX], []])
   t.replies.push({ version: TIMESTAMP_MAX })
-  expect(t.newestNow(a)).toBeUndefined()
+  expect(withoutTimestamp(t, a)).toBeUndefined()
   t.beginMoment()
-  expect(t.newestNow(a)).toBeUndefined()
+  expect(withoutTimestamp(t, a)).toBeUndefined()
 })
 
 test("the newest value needs a timestamp while an undetermined transaction can still commit", () => {
   const t = client({ isInProcess: true })
   const floor = new TimestampFloor(t.parts.routing.pd, t.parts.routing.runner)
-  const { newestNow } = makeReads({ ...t.parts, timestamps: new Timestamps(floor) }, t.clearLocks, undefined)
-  expect(newestNow(a)).toEqual({ value: toBytes("A") })
+  const reads = makeReads(Object.assign(t.parts, { timestamps: new Timestamps(floor) }), t.clearLocks, undefined)
+  expect(withoutTimestamp(reads, a)).toEqual({ value: toBytes("A") })
   floor.raise(1n, 2n)
-  expect(newestNow(a)).toBeUndefined()
+  t.slow.scheduler = true
+  expect(withoutTimestamp(reads, a)).toBeUndefined()
 })
 
 test("synchronous reads fail on a closed client", () => {
   const t = client({ isInProcess: true })
   const snapshot = t.snapshot()
   t.closed = down
-  expect(() => snapshot.getNow("a")).toThrow(down)
-  expect(() => t.newestNow(a)).toThrow(down)
+  expect(() => valueAtOnce(snapshot, "a")).toThrow(down)
+  expect(() => withoutTimestamp(t, a)).toThrow(down)
 })
 
 test("a hold takes no timestamp, and never reads the empty key", async () => {

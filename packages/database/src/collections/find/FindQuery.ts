@@ -2,7 +2,6 @@
 
 import { meterOf } from "../../calls/CallMeter.ts"
 import { join, sharedRowsOf } from "../../format/layout.ts"
-import { keyReadsOf } from "../../store/read.ts"
 import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { Scope } from "../keys/cursors.ts"
@@ -116,7 +115,7 @@ export class FindQuery implements RowQuery {
   private inputOf(view: CountReader, sources: ReadonlyArray<Source>, hasTotal: boolean): PlanInput {
     // A list's `update` reads in a transaction of its own, of which `access` knows nothing.
     const isTransaction = this.access.kind === "transaction" || view.isolation !== undefined
-    const mayCount = !isTransaction && view.live === undefined && keyReadsOf(view) !== undefined
+    const mayCount = !isTransaction && view.live === undefined
     return { sources, hasTotal, hasWhere: this.selection.where !== undefined, mayCount }
   }
 }

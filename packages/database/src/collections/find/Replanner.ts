@@ -5,7 +5,6 @@
 
 import type { PlanChoice } from "../../calls/RerunPlans.ts"
 import { isFoldedAt } from "../../format/indexPaths.ts"
-import { keyReadsOf } from "../../store/read.ts"
 import type { Term } from "../ordering/terms.ts"
 import { rowTestOf } from "./conditions.ts"
 import { adviceFor } from "./explain.ts"
@@ -25,7 +24,7 @@ export interface Replanning extends Narrowing {
  */
 export const replannerOf = (find: OpenFind, first: Plan): Replanning | undefined => {
   const { input, reader } = find
-  if (input.mayCount || first.source.residual.length === 0 || keyReadsOf(reader.view) === undefined) return undefined
+  if (input.mayCount || first.source.residual.length === 0) return undefined
   // Do not switch if the transaction has locked rows that may be newer than their index entries. Another index could
   // lack such a row.
   const second = reader.mayHaveNewerRows ? undefined : secondInputOf(input, first.source)

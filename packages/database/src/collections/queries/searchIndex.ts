@@ -15,7 +15,7 @@ import { decodeRow, indexOf, join, keyBytesMax, type Range, restOf, rowsOf, tupl
 import { isLiteralInShape } from "../../format/pathsInShape.ts"
 import { andThen } from "../../schemas/tree/Schema.ts"
 import { PageSize } from "../../store/PageSize.ts"
-import { read, storable, tryReadIndex } from "../../store/read.ts"
+import { read, readIndex, storable } from "../../store/read.ts"
 import { hasExpired, scanRows } from "../../store/storedRows.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import { literalFieldsIn } from "../definitions/indexOptions.ts"
@@ -155,17 +155,14 @@ const firstPage = async (
   const size = pageSizeOf(definition)
   const keys = isPoint ? [all.start, index.shapeKey] : [index.shapeKey]
   const page = isPoint ? undefined : { range: storable(range), limit: Math.min(wanted, size.rowsOfFirstPage), reverse }
-  const reading = tryReadIndex(reader, keys, page, rowPrefix)
+  const reading = readIndex(reader, keys, page, rowPrefix)
   const answer = reading instanceof Promise ? await reading : reading
-  if (answer === undefined || (isPoint && answer.values.length === 0)) return undefined
-  const [packed] = answer.values
+  const { values } = answer
+  const [packed] = values
   const hits = index.isUnique
     ? hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, true)
     : undefined
-  const rowKeys = hits?.map((hit) => join(rowPrefix, hit.packed)) ?? rowKeysIn(answer.page, rowPrefix)
-  let { values } = answer
-  if (values.length < keys.length + rowKeys.length)
-    values = [...values, ...(await read(reader, [...keys, ...rowKeys].slice(values.length)))]
+  const rowKeys = hits?.map((hit) => join(rowPrefix, hit.packed)) ?? rowKeysIn(answer.page.entries, rowPrefix)
   const shapeBytes = values[keys.length - 1]
   if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
     shapes.indexes.onOtherShape(definition)
@@ -184,12 +181,12 @@ const firstPage = async (
     found.push({
       key: rowKeys[i]!,
       row,
-      sortKey: sortKey ? partOfBytes(sortKey, sortKeyStart) : sortKeyIn(answer.page, i, sortKeyStart)
+      sortKey: sortKey ? partOfBytes(sortKey, sortKeyStart) : sortKeyIn(answer.page.entries, i, sortKeyStart)
     })
   }
   return {
     found,
-    rest: answer.rest,
+    rest: answer.page.rest,
     plan: { search, ready: { index, gaps: noGaps }, hasPaths: false, isLiteral: false }
   }
 }

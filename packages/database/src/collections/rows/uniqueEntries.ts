@@ -6,7 +6,7 @@ import { unpackKey } from "../../format/key.ts"
 import { describeKey } from "../../format/shown.ts"
 import { type Entries, fieldsOf } from "../definitions/indexEntries.ts"
 import type { Target } from "../shapes/Target.ts"
-import type { RowStore } from "./RowStore.ts"
+import { type RowStore, storedValue } from "./RowStore.ts"
 
 export const takenError = (
   { collection, keyTypes }: Pick<Target, "collection" | "keyTypes">,
@@ -45,10 +45,9 @@ export const withoutThoseOfOthers = async (txn: RowStore, entries: Entries, pack
  * belongs to the row `packed`.
  */
 export const otherHolders = async (txn: RowStore, entries: Entries, packed: Uint8Array) => {
-  const [only] = entries
-  const holders =
-    only !== undefined && entries.length === 1
-      ? [(txn.viewNow?.(only) ?? { value: await txn.get(only) }).value]
-      : await Promise.all(entries.map((entry) => txn.get(entry)))
+  const reading = entries.map((entry) => storedValue(txn, entry))
+  const isRead = (all: typeof reading): all is Array<Uint8Array | undefined> =>
+    !all.some((one) => one instanceof Promise)
+  const holders = isRead(reading) ? reading : await Promise.all(reading)
   return holders.map((holder) => (holder === undefined || Buffer.compare(holder, packed) === 0 ? undefined : holder))
 }

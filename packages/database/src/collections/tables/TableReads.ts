@@ -3,7 +3,7 @@ import { checkOptions, type KvSnapshot, yieldToEventLoop } from "@reefkv/client"
 import { type Key, type KeyPart, unpackKey } from "../../format/key.ts"
 import { decodeRow, join, sharedRowsOf } from "../../format/layout.ts"
 import { msOf } from "../../format/timestamps.ts"
-import { read } from "../../store/read.ts"
+import { read, readOnce } from "../../store/read.ts"
 import { hasExpired, rowIn } from "../../store/storedRows.ts"
 import { rowsPerYield } from "../../time/TimeSlices.ts"
 import type { GivenBound, GivenPrefix } from "../contract/arguments.ts"
@@ -66,9 +66,10 @@ export class TableReads<K extends Key, I, O, F extends IndexFields, Writes exten
       if (calls !== undefined) return this.#getInView(packed, checking)
       await checking
     }
-    const reading = read(reader, packed)
+    const reading = readOnce(reader, [packed])
     // Await only a real promise, because an `await` is expensive compared with a synchronous read.
-    const { reader: view, value: bytes } = reading instanceof Promise ? await reading : reading
+    const { reader: view, values } = reading instanceof Promise ? await reading : reading
+    const bytes = values[0]
     if (bytes === undefined) return undefined
     if (meter !== undefined) meter.rowsRead += 1
     const row = decodeRow(bytes)

@@ -70,16 +70,11 @@ export class QueueReader {
   }
 
   async count(range: Range, limit: number): Promise<number> {
-    const counted = await keyReadsOf(this.reader)?.count(range, limit, false)
-    return counted?.count ?? (await this.keys(range, limit)).length
+    return (await keyReadsOf(this.reader).count(range, limit, false)).count
   }
 
-  async keys(range: Range, limit: number): Promise<ReadonlyArray<Uint8Array>> {
-    const keyReads = keyReadsOf(this.reader)
-    if (keyReads !== undefined) return keyReads.peekKeys(range, limit)
-    const keys: Array<Uint8Array> = []
-    await this.scan({ ...range, limit }, (key) => keys.push(key) > 0)
-    return keys
+  keys(range: Range, limit: number): Promise<ReadonlyArray<Uint8Array>> {
+    return keyReadsOf(this.reader).peekKeys(range, limit)
   }
 
   /** The scan ends when `visit` returns false. */

@@ -6,7 +6,7 @@ import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, unchecked } from "../../../../reefkv/src/index.ts"
 import { deleteExpired } from "../../../src/collections/rows/deleteExpired.ts"
 import { Shapes } from "../../../src/collections/shapes/shapes.ts"
-import { tryReadKeys } from "../../../src/store/read.ts"
+import { readLeading } from "../../../src/store/read.ts"
 
 const posts = collection("posts", { key: [Number], value: unchecked(), index: ["tags[]"] })
 const ignore = () => {}
@@ -93,10 +93,7 @@ test.skipIf(isOnTikv())("a prefetch from an embedded store ends after a megabyte
   await world.store.transaction((txn) => {
     for (const key of keys) txn.put(key, new Uint8Array(100_000))
   })
-  // An ordinary read waits until the commit's locks are gone.
-  const snapshot = world.store.snapshot()
-  await snapshot.getMany(keys)
-  expect(tryReadKeys(snapshot, keys)).toHaveLength(11)
+  expect(await readLeading(world.store.snapshot(), keys)).toHaveLength(16)
 })
 
 describe.skipIf(isOnTikv())("between two turns of the event loop", () => {

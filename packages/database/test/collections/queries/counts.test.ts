@@ -14,6 +14,7 @@ import { makeDatabase } from "../../../src/database/makeDatabase.ts"
 import { packKey } from "../../../src/format/key.ts"
 import { expiryKey, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
 import { readsMax } from "../../../src/live/Dependencies.ts"
+import { keyReadsOf } from "../../../src/store/read.ts"
 
 const orders = collection("orders", {
   key: [Number],
@@ -139,7 +140,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
       const keyOf = (id) => join(rowsOf("orders"), packKey([id]))
       const snapshot = store.snapshot()
       const after = async (skipped, reverse) => {
-        const { rest } = await snapshot.direct.count(tuplesWith(rowsOf("orders")), skipped, reverse)
+        const { rest } = await keyReadsOf(snapshot).count(tuplesWith(rowsOf("orders")), skipped, reverse)
         return rest && (await snapshot.scan({ ...rest, reverse, limit: 1 }).toArray())[0][0]
       }
       expect([await after(0, false), await after(40, false), await after(40, true), await after(101, false)]).toEqual([
@@ -222,7 +223,7 @@ for (const kind of isOnTikv() ? ["TiKV"] : ["a store that counts", "an older sto
         await insert([100])
         await txn.lock([join(rowsOf("orders"), packKey([100]))])
         const view = txn.frozenView()
-        expect((await view.direct.count(range, 1_000, false)).count).toBe(101)
+        expect((await keyReadsOf(view).count(range, 1_000, false)).count).toBe(101)
         const index = { field: "status", isUnique: false }
         expect(directFor(view, { collection: "orders", index, range, reverse: false })).toBeUndefined()
         view.release()

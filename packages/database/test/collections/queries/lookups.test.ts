@@ -58,13 +58,13 @@ afterEach(async () => {
 test("a store gets only what it has announced, and TiKV and older stores announce nothing", async () => {
   expect(await readAll()).toEqual(["first read", "first read", "first read"])
   features = () => StoreFeature.read
-  expect(await readAll()).toEqual(["read", "read", "read"])
+  expect(await readAll()).toEqual(["get", "read", "read"])
   features = () => 0
   expect(new Set(await readAll())).toEqual(new Set(["get", "batchGet", "scan"]))
 })
 
 test("a read is not sent if its connection is replaced after the client has chosen the command", async () => {
-  const announced = [STORE_FEATURES, STORE_FEATURES]
+  const announced = [STORE_FEATURES]
   features = () => announced.pop() ?? 0
   expect(new Set(await readAll())).toEqual(new Set(["get", "batchGet", "scan"]))
 })
@@ -77,13 +77,13 @@ test("a list goes on at the timestamp that the store has taken", async () => {
   expect(ids).toEqual(Array.from({ length: 200 }, (_, id) => id))
 })
 
-test("of two first reads at once, the second is repeated at the timestamp of the first", async () => {
+test("of two first reads at once, the second waits for the timestamp of the first", async () => {
   sent = []
   await db.transaction((tx) => Promise.all([team(tx), team(tx)]))
-  expect(sent.map((request) => request.case).filter((name) => name === "read" || name === "scan")).toEqual([
-    "read",
-    "read",
-    "scan"
+  const reads = sent.filter((request) => request.case === "read" || request.case === "scan")
+  expect(reads.map((request) => [request.case, request.value.version === 0n])).toEqual([
+    ["read", true],
+    ["read", false]
   ])
 })
 

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from "bun:test"
 import * as fc from "fast-check"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, type FindOptions, type List, unchecked } from "../../../../reefkv/src/index.ts"
+import { observed } from "../../observed.ts"
 
 interface Post {
   user: string
@@ -108,14 +109,7 @@ test("after random writes an index has the rows in the order of its fields", asy
 
 test("the newest rows are found without reading the others", async () => {
   const scans: Array<number | undefined> = []
-  const snapshot: typeof world.store.snapshot = (options) => {
-    const real = world.store.snapshot(options)
-    const scan: typeof real.scan = (range) => {
-      scans.push(range?.limit)
-      return real.scan(range)
-    }
-    return { ...real, scan, direct: undefined }
-  }
+  const snapshot = (options) => observed(world.store.snapshot(options), ({ page }) => page && scans.push(page.limit))
   await db.in(posts).putMany(Array.from({ length: 100 }, (_, id) => [[id], { user: "ada", at: day(id) }]))
   const newest = world.process({}, { snapshot }).in(posts).listBy("at", { reverse: true, limit: 2 })
   expect([await ids(newest), scans]).toEqual([[99, 98], [3]])

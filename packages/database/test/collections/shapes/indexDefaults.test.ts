@@ -9,6 +9,7 @@ import { type VirtualStore, virtualStore } from "../../../../../tests/product/vi
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 import { packKey } from "../../../src/format/key.ts"
 import { allIndexesOf, gapsOf, join, rowsOf, tuplesWith } from "../../../src/format/layout.ts"
+import { observed } from "../../observed.ts"
 
 let world: VirtualStore
 let db: Database
@@ -32,14 +33,8 @@ const byIndexOnly = () =>
   world.process(
     {},
     {
-      snapshot: (options) => {
-        const snapshot = world.store.snapshot(options)
-        const scan = (range) => {
-          expect(range.start).not.toEqual(rowsOf("orders"))
-          return snapshot.scan(range)
-        }
-        return Object.create(snapshot, { scan: { value: scan }, direct: { value: undefined } })
-      }
+      snapshot: (options) =>
+        observed(world.store.snapshot(options), ({ page }) => expect(page?.range.start).not.toEqual(rowsOf("orders")))
     }
   )
 

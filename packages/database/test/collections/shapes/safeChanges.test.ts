@@ -7,6 +7,7 @@ import { z as z3 } from "zod/v3"
 import { sampleOf } from "../../../../../scripts/sample.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { rowsOf } from "../../../src/format/layout.ts"
+import { observed } from "../../observed.ts"
 import { define, errorOf, outcome, teams } from "../references/teams.ts"
 import { libraries } from "./schemaLibraries.ts"
 
@@ -26,14 +27,10 @@ const program = () =>
   world.process(
     { onEvent: (event) => events.push(event) },
     {
-      snapshot: (options) => {
-        const snapshot = world.store.snapshot(options)
-        const scan = (range) => {
-          if (Buffer.compare(range.start, rowsOf("users")) === 0) scans++
-          return snapshot.scan(range)
-        }
-        return Object.create(snapshot, { scan: { value: scan }, direct: { value: undefined } })
-      }
+      snapshot: (options) =>
+        observed(world.store.snapshot(options), ({ page }) => {
+          if (page && Buffer.compare(page.range.start, rowsOf("users")) === 0) scans++
+        })
     }
   )
 const ids = async (list) => (await list.keys()).map((key) => key.at(-1))

@@ -1,7 +1,7 @@
 /** `insertMany` reads nothing first, and programs see no difference. */
 import { afterEach, beforeEach, expect, spyOn, test } from "bun:test"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
-import { SnapshotReads } from "../../../../client/src/txn/reads/SnapshotReads.ts"
+import { StoreReader } from "../../../../client/src/txn/reads/StoreReader.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
 
 const users = collection("users", { key: [Number], value: unchecked<{ mail: string }>(), unique: ["mail"] })
@@ -18,10 +18,9 @@ beforeEach(async () => {
 afterEach(() => world.close())
 
 test("new rows are inserted without a read", async () => {
-  using batches = spyOn(SnapshotReads.prototype, "batchGet")
-  using lookUps = spyOn(SnapshotReads.prototype, "lookUpNow")
+  using reads = spyOn(StoreReader.prototype, "read")
   await db.in(users).insertMany(many)
-  expect([batches.mock.calls.length, lookUps.mock.calls.length]).toEqual([0, 0])
+  expect(reads.mock.calls.length).toBe(0)
   expect(await db.in(users).count()).toBe(1 + many.length)
   expect(await db.in(users).getBy("mail", "mail 299")).toEqual(rowOf(299))
 })

@@ -73,8 +73,6 @@ const rawSteps = (p: Program) => {
     await view.timestamp()
     if (!isRealTime) await view.leadMs?.()
     view.hold?.().release()
-    // Only a store in this process can answer at once.
-    if (!isRealTime) view.getNow(key())
     return read(view)
   }
   const write = () =>

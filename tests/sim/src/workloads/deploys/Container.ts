@@ -15,7 +15,7 @@ import {
   type Tuning,
   within
 } from "@reefkv/backup"
-import { type Clients, KvError } from "@reefkv/client"
+import { type Clients, KvError, reading } from "@reefkv/client"
 import { LoadedMemoryEngine, makeEmbeddedClient } from "@reefkv/embedded"
 import * as memoryEngine from "@reefkv/engine-memory"
 import { MachineTime } from "@reefkv/scheduler"
@@ -288,7 +288,14 @@ export class Container {
     const note = (value: Uint8Array | undefined) => Effect.sync(() => value && this.shown.add(decodeUtf8(value)))
     const range = { start: "newest", end: "newest0" }
     const reads: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
-      Effect.suspend(() => note(txn.newestNow(new TextEncoder().encode("newest/order"))?.value)),
+      Effect.flatMap(
+        reading(
+          txn.newest,
+          () => ({ keys: [new TextEncoder().encode("newest/order")] }),
+          ({ values }) => values[0]
+        ),
+        note
+      ),
       Effect.suspend(() => Effect.flatMap(txn.snapshot().get("newest/look"), note)),
       Effect.suspend(() => Stream.runForEach(txn.snapshot().scan(range), ([, value]) => note(value))),
       Stream.runForEach(txn.watch(range), (change) => note(change.type === "put" ? change.value : undefined))

@@ -24,14 +24,16 @@ test("a long scan asks for 512 entries at a time", async () => {
 
 test.each([false, true])("the transaction's writes appear once, in their place: reverse %p", async (reverse) => {
   const t = start({ keys, splits: ["c"] })
-  const found = await t.collect(t.reads().scan({ reverse }, viewOf({ a: "1", b: undefined, cc: "2", f: "3" })))
+  const found = await t.collect(
+    t.reads({ writes: viewOf({ a: "1", b: undefined, cc: "2", f: "3" }) }).scan({ reverse })
+  )
   expect(reverse ? found.reverse() : found).toEqual(["a=1", "c=C", "cc=2", "d=D", "e=E", "f=3"])
 })
 
 test("deleted entries enlarge the next request, and are not read by the next scan", async () => {
   const t = start({ keys })
-  const writes = viewOf({ a: undefined, b: undefined, c: undefined })
-  const first = () => t.collect(t.reads().scan({ limit: 1 }, writes))
+  const writes = viewOf({ a: undefined, b: undefined, c: undefined, e: "1" })
+  const first = () => t.collect(t.reads({ writes }).scan({ limit: 1 }))
   expect([await first(), t.sent("limit")]).toEqual([["d=D"], [1, 2, 4]])
   t.requests.length = 0
   expect([await first(), t.sent("startKey").map(textOf)]).toEqual([["d=D"], ["c\0"]])
@@ -39,7 +41,7 @@ test("deleted entries enlarge the next request, and are not read by the next sca
 
 test("a scan asks for enough entries after a page that the transaction's writes have filled", async () => {
   const t = start({ keys: [..."cdef"], splits: ["c"] })
-  const found = await t.collect(t.reads().scan({ limit: 4 }, viewOf({ a: "1", b: "2" })))
+  const found = await t.collect(t.reads({ writes: viewOf({ a: "1", b: "2" }) }).scan({ limit: 4 }))
   expect([found, t.sent("limit")]).toEqual([
     ["a=1", "b=2", "c=C", "d=D"],
     [4, 2]
@@ -48,14 +50,8 @@ test("a scan asks for enough entries after a page that the transaction's writes 
 
 test("a scan keeps to its limit after it has asked for extra entries", async () => {
   const t = start({ keys })
-  expect(await t.collect(t.reads().scan({ limit: 1 }, viewOf({ a: undefined })))).toEqual(["b=B"])
+  expect(await t.collect(t.reads({ writes: viewOf({ a: undefined, e: "1" }) }).scan({ limit: 1 }))).toEqual(["b=B"])
   expect(t.sent("limit")).toEqual([1, 2])
-})
-
-test("a scan of pages returns no empty page", async () => {
-  const t = start({ keys: [..."ace"], splits: [..."bcd"] })
-  const pages = await t.run(Stream.runCollect(t.reads().scanPages({}, viewOf({ c: undefined, f: "1" }))))
-  expect(pages.map(({ length }) => length)).toEqual([1, 2])
 })
 
 test.each([
@@ -65,7 +61,7 @@ test.each([
   ["not in a transaction, which holds it already", {}, viewOf({}), [0, 0, 0]]
 ])("a scan holds its timestamp %s", async (_when, options, writes, holds) => {
   const t = start({ splits: ["b", "c"] })
-  const atEachEntry = Stream.map(t.reads().scan(options, writes), () => t.holds.size)
+  const atEachEntry = Stream.map(t.reads({ writes }).scan(options), () => t.holds.size)
   expect(await t.run(Stream.runCollect(atEachEntry))).toEqual(holds)
 })
 

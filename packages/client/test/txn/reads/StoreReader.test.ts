@@ -4,7 +4,7 @@ import { backuppb, CHECK_SOURCE, kvrpcpb, StoreFeature } from "@reefkv/wire"
 import { Effect } from "effect"
 import { toBytes } from "../../../src/contract/Bytes.ts"
 import { someKey } from "../../../src/txn/history/Holds.ts"
-import { SnapshotReads } from "../../../src/txn/reads/SnapshotReads.ts"
+import { readAtOnce, valueAtOnce } from "../../reads.ts"
 import { promptly } from "../SteppedTime.ts"
 import {
   down,
@@ -23,7 +23,6 @@ import {
 
 const [a, z] = [toBytes("a"), toBytes("z")]
 const all = rangeOf("", "")
-const itemsOf = (keys: string) => [...keys].map((key) => ({ key: toBytes(key) }))
 const keysOf = (request) => request.keys.map(textOf).join("")
 
 describe.each([
@@ -65,21 +64,22 @@ describe.each([
 test("a request's timeout is the time until the deadline, and at least 1 ms", async () => {
   const t = start()
   t.time.nowMs = 20
-  for (const deadlineMs of [50, 5])
-    await promptly(new SnapshotReads(t.parts, t.clearLocks, t.ts, () => deadlineMs).getAsync(a))
+  for (const deadlineMs of [50, 5]) await promptly(t.reads({ until: () => deadlineMs }).getAsync(a))
   expect(t.sent("timeoutMs")).toEqual([30, 1])
 })
 
 test("the commit timestamp is that of the key's value, and absent without a value", async () => {
   const t = start()
+  t.ts.set(7n)
+  const commitTsOf = () => t.run(t.reads().store.ordinary.commitTsOf(a, timeoutMs))
   t.replies.push({ error: lockOn("a") }, { commitTs: 9n }, { notFound: true })
-  expect([await t.run(t.reads().commitTsOf(a)), await t.run(t.reads().commitTsOf(a))]).toEqual([9n, undefined])
+  expect([await commitTsOf(), await commitTsOf()]).toEqual([9n, undefined])
 })
 
 describe("locks", () => {
   test("all later reads tell the store which locks to pass, including the transaction's own", async () => {
     const t = start()
-    const reads = t.reads({ ownTs: 2n })
+    const reads = t.reads({ validation: { ownTs: 2n } })
     t.replies.push({ error: lockOn("a") })
     t.clearings.push({ ignored: [3n], committed: [4n] })
     for (const key of [a, z]) await t.run(reads.get(key))
@@ -105,7 +105,7 @@ describe("locks", () => {
   test("a read that gives way fails without resolving the lock", async () => {
     const t = start()
     t.replies.push({ error: lockOn("a") })
-    await expect(t.run(t.reads({ giveWay: () => down }).get(a))).rejects.toBe(down)
+    await expect(t.run(t.reads({ validation: { giveWay: () => down } }).get(a))).rejects.toBe(down)
     expect(t.cleared).toEqual([])
   })
 })
@@ -118,7 +118,7 @@ test.each([
   "only an embedded store is told of a validating read: check %p, embedded %p",
   async (isCheck, isInProcess, source) => {
     const t = start({ isInProcess })
-    await t.run(t.reads({ isCheck, ownTs: 2n }).get(a))
+    await t.run(t.reads({ validation: { isCheck, ownTs: 2n } }).get(a))
     expect(t.requests[0].context.requestSource).toBe(source)
   }
 )
@@ -130,127 +130,119 @@ test.each([true, false])("a leader is asked for a stale read unless it is TiKV's
 })
 
 describe("batchGet", () => {
-  const batchGet = async (t, keys: string) => [...(await t.run(t.reads().batchGet(itemsOf(keys)))).keys()].sort()
+  const batchGet = async (t, keys: string) => (await t.run(t.reads().batchGet([...keys]))).map(textOf)
 
   test("reads only the locked keys again", async () => {
     const t = start()
     t.replies.push({ pairs: [pairOf("a"), pairOf("b", lockOn("b"))] })
-    expect(await batchGet(t, "abz")).toEqual(["a", "b"])
+    expect(await batchGet(t, "abz")).toEqual(["A", "B", undefined])
     expect([t.requests.map(keysOf), t.cleared]).toEqual([["abz", "b"], [["b", schedulerTs]]])
   })
 
   test("reads all keys again if a lock refuses the whole batch", async () => {
     const t = start()
     t.replies.push({ error: lockOn("b") })
-    expect(await batchGet(t, "abz")).toEqual(["a", "b"])
+    expect(await batchGet(t, "abz")).toEqual(["A", "B", undefined])
     expect([t.requests.map(keysOf), t.cleared]).toEqual([["abz", "abz"], [["b", schedulerTs]]])
   })
 
   test.each([
-    ["the batch", "a", { error: refusal }],
+    ["the batch", "ab", { error: refusal }],
     ["one key beside a lock", "ab", { pairs: [pairOf("a", lockOn("a")), pairOf("b", refusal)] }]
   ])("fails if the store refuses %s", async (_what, keys, reply) => {
     const t = start()
-    t.replies.push(reply)
+    t.replies.push(reply, reply, reply)
     await expect(batchGet(t, keys)).rejects.toThrow("not today")
   })
 })
 
-describe("synchronous reads", () => {
-  test("return a copy of the value, or the key's absence", () => {
+describe("a store in this process", () => {
+  test("answers within the call, and the program gets a copy", async () => {
     const t = start({ isInProcess: true })
     const stored = toBytes("A")
     t.replies.push({ version: schedulerTs, values: [stored] })
-    const found = t.reads().getNow(a)
+    const getting = t.reads().getAsync(a)
     stored.fill(0)
-    expect([found, t.reads().getNow(z)]).toStrictEqual([{ value: toBytes("A") }, { value: undefined }])
-    expect([t.reads().timestampNow(), t.asked.length]).toEqual([schedulerTs, 1])
+    expect([await getting, valueAtOnce(t.reads(), "z")]).toStrictEqual([toBytes("A"), { value: undefined }])
+    expect([t.reads().reader.timestampNow(), t.asked.length, t.sent()]).toEqual([schedulerTs, 1, ["read", "read"]])
   })
 
-  test.each([{ version: 0n }, { version: schedulerTs, values: [] }])("give no answer after the reply %p", (reply) => {
+  test.each([{ version: 0n }, { version: schedulerTs, values: [] }])("gets a Get after the reply %p", async (reply) => {
     const t = start({ isInProcess: true })
     t.replies.push(reply)
-    expect(t.reads().getNow(a)).toBeUndefined()
+    expect([await t.run(t.reads().get(a)), t.sent()]).toEqual([toBytes("A"), ["read", "get"]])
   })
 
-  test("take no timestamp for a store in another process", () => {
+  test("is the only one whose timestamp is taken at once", () => {
     const t = start()
-    expect([t.reads().getNow(a), t.reads().timestampNow(), t.asked]).toEqual([undefined, undefined, []])
+    expect([t.reads().reader.timestampNow(), t.asked]).toEqual([undefined, []])
   })
 })
 
-describe("lookups over the network", () => {
+describe("a read of index entries and their rows", () => {
   const features = StoreFeature.read | StoreFeature.timestamp
-  /** Returns the list that receives the timestamp of the result, or the failure. */
-  const send = (t) => {
-    const ends = []
-    t.reads().send(
-      { keys: [a] },
-      (found) => ends.push(found?.ts ?? "declined"),
-      (error) => ends.push(error)
-    )
-    return ends
+  const keys = ["a", "b", "rA", "rB"]
+  const request = { keys: [z], page: { range: rangeOf("a", "c"), limit: 9, reverse: false }, rowPrefix: toBytes("r") }
+  const read = async (t, options?) => {
+    const { entries, values } = await t.run(t.reads(options).read(request))
+    expect([entries.length, values.map(textOf)]).toEqual([2, [undefined, "RA", "RB"]])
+    return t.sent()
   }
+  const ordinary = ["batchGet", "scan", "batchGet"]
 
-  test("go only to a leader in another process that has announced KvRead", () => {
-    const maySend = (store, options?) =>
-      start(store)
-        .reads(options)
-        .maySend({ keys: [a] })
-    expect([
-      maySend({ features }),
-      maySend({ features: 0 }),
-      maySend({ features, isInProcess: true }),
-      maySend({ features }, { isReplicaRead: true })
-    ]).toEqual([true, false, false, false])
+  test.each([
+    ["a store that has announced KvRead", { features }, {}, ["read", "batchGet"]],
+    ["a store in this process", { isInProcess: true }, {}, ["read", "read"]],
+    ["TiKV", { isTikv: true }, {}, ordinary],
+    ["replicas", { features }, { isReplicaRead: true }, ordinary]
+  ])("is completed if %s returns no rows", async (_what, store, options, sent) => {
+    expect(await read(start({ keys, ...store }), options)).toEqual(sent)
   })
 
-  test("let the store take the timestamp if it can", () => {
-    const t = start({ features })
-    expect([send(t), send(t), t.sent("version"), t.asked]).toEqual([[storeTs], [storeTs], [0n, storeTs], []])
+  test("reads only the rows that the store has left out", async () => {
+    const t = start({ features, keys })
+    t.replies.push({
+      version: storeTs,
+      values: [toBytes(""), toBytes("RA")],
+      absent: [0],
+      pairs: ["a", "b"].map((key) => pairOf(key))
+    })
+    expect([await read(t), t.sent("version"), t.asked]).toEqual([["read", "get"], [0n, storeTs], []])
   })
 
-  test("keep the store's timestamp even if it declines", () => {
-    const t = start({ features })
-    t.replies.push({ takenTs: 7n })
-    expect([send(t), t.ts.known]).toEqual([["declined"], 7n])
+  test("has no row for an absent entry", async () => {
+    const t = start({ features, keys })
+    expect((await t.run(t.reads().read({ keys: [z], rowPrefix: toBytes("r") }))).values).toEqual([undefined])
   })
 
-  test("otherwise ask the scheduler once, and are declined while it fails", () => {
+  test("asks the scheduler if the store cannot take the timestamp, and survives a declined read", async () => {
+    const t = start({ features: StoreFeature.read, keys })
+    t.replies.push({})
+    expect([await read(t), t.sent("version")[0]]).toEqual([["read", ...ordinary], schedulerTs])
+  })
+
+  test("reports a failure", async () => {
     const t = start({ features: StoreFeature.read })
-    t.timestamps.push(down, 7n)
-    expect([send(t), send(t), send(t), t.asked.length]).toEqual([["declined"], [7n], [7n], 2])
-  })
-
-  test("wait for a first read that is in progress", () => {
-    const t = start({ features })
-    t.ts.beginFirstRead()
-    const ends = send(t)
-    t.ts.set(7n)
-    t.ts.endFirstRead()
-    expect(ends).toEqual([7n])
-  })
-
-  test("are discarded if another read has set a different timestamp meanwhile", () => {
-    const t = start({ features })
-    t.slow.store = true
-    const ends = send(t)
-    t.ts.set(7n)
-    t.late.store[0]()
-    expect(ends).toEqual(["declined"])
-  })
-
-  test("report a failure", () => {
-    const t = start({ features })
     t.replies.push(down)
-    expect(send(t)).toEqual([down])
+    await expect(read(t)).rejects.toBe(down)
+  })
+
+  test("can be cancelled while it reads the rows", () => {
+    const t = start({ features, keys })
+    t.slow.store = true
+    const outcomes = []
+    const cancel = t.reads().reader.read({ keys: [a], rowPrefix: toBytes("r") }, (outcome) => outcomes.push(outcome))
+    t.late.store[0]()
+    cancel()
+    t.late.store[1]()
+    expect([t.cancelled, outcomes]).toEqual([1, []])
   })
 })
 
 describe("a hold", () => {
   test("protects nothing before there is a timestamp, and then reads the given key", () => {
     const t = start()
-    t.reads().hold(z)
+    t.reads().store.hold(z)
     expect(t.held()).toEqual([undefined])
     t.ts.set(7n)
     expect(t.held()).toEqual([{ ts: 7n, key: z }])
@@ -262,7 +254,7 @@ describe("a hold", () => {
   ])("reads the start of the last %s, unless that is the empty key", async (_name, read) => {
     const t = start()
     const reads = t.reads()
-    reads.hold()
+    reads.store.hold()
     await read(t, reads, all)
     expect(t.held()[0].key).toEqual(someKey)
     await read(t, reads, rangeOf("b", ""))
@@ -272,8 +264,8 @@ describe("a hold", () => {
   test("reads the start of the last page that was looked up", () => {
     const t = start({ isInProcess: true })
     const reads = t.reads()
-    reads.hold()
-    reads.lookUpNow({ keys: [], page: { range: rangeOf("b", ""), limit: 1, reverse: false } })
+    reads.store.hold()
+    readAtOnce(reads.reader, { keys: [], page: { range: rangeOf("b", ""), limit: 1, reverse: false } })
     expect(t.held()[0].key).toEqual(toBytes("b"))
   })
 })
@@ -328,7 +320,7 @@ describe.each([true, false])("count, on TiKV %p,", (isTikv) => {
 
   test("asks for a full page only if it validates on TiKV", async () => {
     const t = start({ isTikv })
-    await count(t, 1, false, { giveWay: () => undefined })
+    await count(t, 1, false, { validation: { giveWay: () => undefined } })
     expect(t.sent("limit")).toEqual([isTikv ? 2_048 : 1])
   })
 
@@ -349,7 +341,7 @@ describe.each([true, false])("count, on TiKV %p,", (isTikv) => {
 
 describe("peekKeys", () => {
   const peek = async (t, limit: number, writes?) =>
-    (await t.run(t.reads().peekKeys(all, limit, writes))).map(textOf).join("")
+    (await t.run(t.reads({ writes }).peekKeys(all, limit))).map(textOf).join("")
 
   test("returns the first keys of several regions, with the transaction's writes", async () => {
     const t = start({ keys: [..."abde"], splits: ["c"] })
@@ -369,6 +361,10 @@ test("a block of a backup is read again after its locks are resolved", async () 
   const { ReadBlockResponse } = backuppb
   t.replies.push(ReadBlockResponse.create({ errors: [lockOn("a")] }), ReadBlockResponse.create({ count: 2 }))
   t.clearings.push({ ignored: [3n] })
-  expect(await t.run(t.reads().block(all, undefined))).toMatchObject({ count: 2, rest: undefined })
+  t.ts.set(schedulerTs)
+  expect(await t.run(t.reads().store.ordinary.block(all, undefined, timeoutMs))).toMatchObject({
+    count: 2,
+    rest: undefined
+  })
   expect(t.requests[1]).toMatchObject({ ts: schedulerTs, context: kvrpcpb.Context.create({ resolvedLocks: [3n] }) })
 })
