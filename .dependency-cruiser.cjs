@@ -27,7 +27,7 @@ const parts = {
   server: ["base/disk", "core", "engine", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server/config", "storage", "wire"],
   embedded: ["base/disk", "client", "client/facade", "core", "engine", "engine-memory", "engine-rocksdb", "engine-sqlite", "rpc/grpc", "scheduler", "storage", "wire"],
   "database/format": ["wire"],
-  "database/inspect": ["client", "client/facade", "database/format", "database/store/PageSize.ts", "database/store/read.ts", "wire"],
+  "database/inspect": ["client", "database/format", "database/store/PageSize.ts", "database/store/read.ts", "wire"],
   database: ["client", "client/facade", "database/format", "database/inspect", "wire"],
   sql: ["base/disk", "client", "client/facade", "database", "database/format", "database/inspect", "engine"],
   "backup/archive": ["base/disk", "wire"],

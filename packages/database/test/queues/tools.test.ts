@@ -4,8 +4,11 @@ import { Effect, Fiber } from "effect"
 import { collectionsOver } from "../../../node/src/dashboard/collections.ts"
 import { changeQueue } from "../../../node/src/index.ts"
 import { queueKeys } from "../../src/format/messages.ts"
+import { countByKeys } from "../../src/inspect/browse/counts.ts"
+import { oldestWaiting } from "../../src/inspect/browse/oldestWaiting.ts"
 import { keyIn, QueueReader } from "../../src/inspect/browse/QueueReader.ts"
 import { overviewOfQueues } from "../../src/inspect/browse/queueStatus.ts"
+import { readQueue } from "../../src/inspect/browse/readQueue.ts"
 // Virtual time would run on while the first change waits for this import.
 import "../../../node/src/queues/openQueueControl.ts"
 import { collection, queue, unchecked } from "../../../reefkv/src/index.ts"
@@ -187,20 +190,15 @@ test("counts() and status() refuse a name that belongs to a collection", async (
   await expect(jobs.status()).rejects.toMatchObject({ reason: "other-shape" })
 })
 
-test("an interrupted overview starts no further read", async () => {
-  await start().jobs.send("a")
-  const [reading, resumed] = [Promise.withResolvers(), Promise.withResolvers()]
-  spyOn(QueueReader.prototype, "count").mockImplementation(() => {
-    reading.resolve()
-    return resumed.promise
-  })
-  const get = spyOn(QueueReader.prototype, "get")
-  const keys = spyOn(QueueReader.prototype, "keys")
-  const fiber = Effect.runFork(browse().queues)
-  await reading.promise
-  await Effect.runPromise(Fiber.interrupt(fiber))
-  resumed.resolve(0)
-  await pause(1_000)
-  await expect(get.mock.results[0].value).rejects.toMatchObject({ name: "AbortError" })
-  expect(keys).not.toHaveBeenCalled()
+test("an interruption cancels a search's read in flight, and the search can start no other", async () => {
+  const cancel = mock()
+  const read = mock(() => cancel)
+  const outcomes = Promise.withResolvers()
+  const search = async (queue) => {
+    const first = await Promise.allSettled([countByKeys(queue, "dead", 10)])
+    outcomes.resolve([...first, ...(await Promise.allSettled([oldestWaiting(queue)]))])
+  }
+  await Effect.runPromise(Fiber.interrupt(Effect.runFork(readQueue({ reader: { read } }, "work", 1, search))))
+  expect((await outcomes.promise).map(({ reason }) => reason.name)).toEqual(["AbortError", "AbortError"])
+  expect([read.mock.calls.length, cancel.mock.calls.length]).toEqual([1, 1])
 })

@@ -33,20 +33,12 @@ export class QueueReader {
   readonly name: string
   /** The time that divides the waiting messages from the delayed ones. */
   readonly nowMs: number
-  private readonly snapshot: Reader
-  private readonly signal: AbortSignal | undefined
+  private readonly snapshot: Pick<Reader, "reader">
 
-  /** Once `signal` is aborted, no further read starts, and the search rejects with the signal's reason. */
-  constructor(snapshot: Reader, name: string, nowMs: number, signal?: AbortSignal) {
+  constructor(snapshot: QueueReader["snapshot"], name: string, nowMs: number) {
     this.snapshot = snapshot
     this.name = name
     this.nowMs = nowMs
-    this.signal = signal
-  }
-
-  private get reader(): Reader {
-    this.signal?.throwIfAborted()
-    return this.snapshot
   }
 
   keyOf(parts: ReadonlyArray<KeyPart>): Uint8Array {
@@ -62,19 +54,19 @@ export class QueueReader {
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
-    return read(this.reader, key)
+    return read(this.snapshot, key)
   }
 
   async getMany(keys: ReadonlyArray<Uint8Array>): Promise<ReadonlyArray<Uint8Array | undefined>> {
-    return read(this.reader, keys)
+    return read(this.snapshot, keys)
   }
 
   async count(range: Range, limit: number): Promise<number> {
-    return (await keyReadsOf(this.reader).count(range, limit, false)).count
+    return (await keyReadsOf(this.snapshot).count(range, limit, false)).count
   }
 
   keys(range: Range, limit: number): Promise<ReadonlyArray<Uint8Array>> {
-    return keyReadsOf(this.reader).peekKeys(range, limit)
+    return keyReadsOf(this.snapshot).peekKeys(range, limit)
   }
 
   /** The scan ends when `visit` returns false. */
@@ -82,9 +74,8 @@ export class QueueReader {
     { end, limit = Number.POSITIVE_INFINITY, reverse = false, start }: Scan,
     visit: (key: Uint8Array, value: Uint8Array) => boolean
   ): Promise<void> {
-    for await (const page of entryPages(this.reader, { start, end }, limit, reverse)) {
+    for await (const page of entryPages(this.snapshot, { start, end }, limit, reverse)) {
       if (!page.every(([key, value]) => visit(key, value))) return
-      this.signal?.throwIfAborted()
     }
   }
 
