@@ -175,9 +175,10 @@ export class TurnCalls {
    */
   private afterLock(read: TurnRead, turn: Turn): void {
     const { stored, user } = read.key
-    const { clocks, router } = this.parts
+    const { clocks, engine } = this.parts
     const lockedBy = this.runner.leaseReads.run(() => {
-      const lock = router.readNow(stored)?.view.get("lock", stored)
+      // The answer is only a hint, so it needs no lease.
+      const lock = engine.latest.get("lock", stored)
       return lock && locksIn(decodeStoredLock(lock)).map(({ startTs }) => startTs)
     }, false)
     if (lockedBy === undefined && !this.runner.lockWaits.isFree(stored)) {
