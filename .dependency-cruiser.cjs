@@ -197,6 +197,7 @@ const folderRules = [
     ["requests", "call"],
     ["history", "locks"],
     ["reads", "gc"],
+    ["turns"],
     ["retries"],
     ["attempt"],
     ["commit"],

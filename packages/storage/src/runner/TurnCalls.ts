@@ -7,7 +7,6 @@
  */
 import { compareBytes, EMPTY, kvrpcpb, type RegionId, regionError, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import type { ClientCalls } from "../ClientCalls.ts"
 import type { Done, RunOptions } from "../command/ClientCall.ts"
 import type { StepShape } from "../command/TransactionSteps.ts"
 import { type Turn, Turns } from "../command/Turns.ts"
@@ -36,13 +35,13 @@ export class TurnCalls {
   private readonly turns: Turns
   private readonly parts: RunnerParts
   private readonly runner: Runner
-  private readonly runNow: ClientCalls["run"]
+  private readonly runNow: Runner["run"]
   private readonly fork: Fork
   private isStopped = false
   /** The regions whose waiters are about to be woken. */
   private changed: Set<RegionId> | undefined
 
-  constructor(parts: RunnerParts, runner: Runner, runNow: ClientCalls["run"], fork: Fork) {
+  constructor(parts: RunnerParts, runner: Runner, runNow: Runner["run"], fork: Fork) {
     this.parts = parts
     this.runner = runner
     this.runNow = runNow
@@ -80,7 +79,7 @@ export class TurnCalls {
   }
 
   /** Runs any request of a client. */
-  readonly run: ClientCalls["run"] = (command, request, deadlineMs, answer, options) => {
+  readonly run: Runner["run"] = (command, request, deadlineMs, answer, options) => {
     const { shape } = command
     if (command.method.path === kvRead.method.path) {
       // The compiler cannot narrow the types of a generic command by its path.
