@@ -18,16 +18,16 @@ export const inRoundTrips: MutantsByName = {
   "first-read-omits-keys": {
     what: "the keys that a store has left out of a first read count as absent",
     workload: "append",
-    in: "firstBatchGet",
-    from: "values.length === keys.length",
-    to: "true"
+    in: "PendingRead.complete",
+    from: "found.values.length >= request.keys.length",
+    to: "(found.values = request.keys.map((_, i) => found.values[i]))"
   },
   "first-page-ends-scan": {
     what: "a short scan ends with the region of its first read",
     workload: "scenario/txn/first-read-across-regions",
-    in: "firstPage",
-    from: "count: page.length, rest,",
-    to: "count: page.length, rest: undefined,"
+    in: "lookedUpIn",
+    from: "count: entries.length, rest }",
+    to: "count: entries.length, rest: undefined }"
   },
   "first-read-without-lease": {
     what: "a store takes the timestamp of a read from a deposed scheduler",

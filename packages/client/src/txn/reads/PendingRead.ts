@@ -70,7 +70,7 @@ export class PendingRead {
   private takeTimestamp(): void {
     const { ts } = this.store
     const onTaken = (): void => this.readAt(ts.known as bigint, undefined)
-    ts.takeAtOnce(onTaken, (error) => (error === undefined ? this.run(ts.take, onTaken) : this.end(error)))
+    ts.takeAtOnce(onTaken, () => this.run(ts.takeUntil(this.deadlineMs), onTaken))
   }
 
   private readAt(ts: bigint, found: ReadResult | undefined): void {

@@ -18,9 +18,6 @@ import type { FirstReadTurn } from "./Lookup.ts"
  */
 const firstReadPatienceMs = 20
 
-/** If a request for a timestamp fails within this time, the slow path may start with a whole timeout. */
-const atOnceMsMax = 10
-
 const nothing = (): void => {}
 
 export class ReadTimestamp {
@@ -48,10 +45,7 @@ export class ReadTimestamp {
     return Effect.suspend(() => (this.ts === undefined ? this.takeUntil(this.deadlineMs()) : Effect.succeed(this.ts)))
   }
 
-  /**
-   * Like `take`, but uses the deadline of a call that is already running. Use it only if the timestamp may come from a
-   * store.
-   */
+  /** Like `take`, but uses the deadline of a call that is already running. */
   takeUntil(deadlineMs: number): Effect.Effect<bigint, KvError> {
     if (this.ts !== undefined) return Effect.succeed(this.ts)
     this.isRequested = true
@@ -131,17 +125,13 @@ export class ReadTimestamp {
   }
 
   /**
-   * A callback version of `take` that needs no fiber. After `onFail`, the caller should use `take`, which retries or
-   * reports the error. If `onFail` gets an error, the call must fail with it instead.
+   * A callback version of `take` that needs no fiber. After `onFail`, the caller should use `takeUntil`, which retries
+   * or reports the error.
    */
-  takeAtOnce(onTaken: () => void, onFail: (error?: KvError) => void): void {
+  takeAtOnce(onTaken: () => void, onFail: () => void): void {
     this.takeAtOnceUntil(this.parts.isInProcess ? undefined : this.deadlineMs(), onTaken, onFail)
   }
-  private takeAtOnceUntil(
-    deadlineMs: number | undefined,
-    onTaken: () => void,
-    onFail: (error?: KvError) => void
-  ): void {
+  private takeAtOnceUntil(deadlineMs: number | undefined, onTaken: () => void, onFail: () => void): void {
     if (this.waiting !== undefined) {
       this.afterFirstRead(deadlineMs, () =>
         this.ts === undefined ? this.takeAtOnceUntil(deadlineMs, onTaken, onFail) : onTaken()
@@ -154,12 +144,7 @@ export class ReadTimestamp {
         this.set(ts)
         onTaken()
       },
-      () => {
-        // Retry here if the call has already waited, because `take` would start a snapshot's timeout again.
-        if (deadlineMs === undefined || this.deadlineMs() <= deadlineMs + atOnceMsMax) return onFail()
-        const retried = Effect.match(this.takeUntil(deadlineMs), { onSuccess: () => onFail(), onFailure: onFail })
-        Effect.runFork(retried, this.parts.routing.runOptions)
-      },
+      () => onFail(),
       deadlineMs
     )
   }
@@ -201,6 +186,9 @@ export class MomentTimestamp extends ReadTimestamp {
       }).pipe(withoutYield)
     })
   }
+  override takeUntil(): Effect.Effect<bigint, KvError> {
+    return this.take
+  }
   override takeAtOnce(onTaken: () => void, onFail: () => void): void {
     if (this.failure !== undefined) {
       onFail()
@@ -234,6 +222,9 @@ export class GivenTimestamp extends ReadTimestamp {
     return Effect.suspend(() =>
       this.known === undefined ? Effect.map(this.check(), () => this.set(this.given)) : Effect.succeed(this.given)
     )
+  }
+  override takeUntil(): Effect.Effect<bigint, KvError> {
+    return this.take
   }
   /**
    * Protecting a timestamp means reading at it. Before `check` has succeeded, that is only safe with ReefKV's stores,
