@@ -75,10 +75,18 @@ export const viewOf = (reader: ViewReader, timestamp: KvSnapshot["timestamp"]): 
 const noHold = { release: () => {} }
 
 export const snapshotOf = (snapshot: Snapshot): KvSnapshot => {
-  const view = viewOf(snapshot.reader, () => run(snapshot.timestamp))
-  view.leadMs = () => run(snapshot.leadMs ?? Effect.succeed(0))
-  view.hold = () => snapshot.hold?.() ?? noHold
-  return view
+  const { get, getMany, getString, reader, scan, timestamp } = viewOf(snapshot.reader, () => run(snapshot.timestamp))
+  // Use one literal, because V8 allocates a function literal that is assigned to a property in the old generation.
+  return {
+    reader,
+    timestamp,
+    get,
+    getString,
+    getMany,
+    scan,
+    leadMs: () => run(snapshot.leadMs ?? Effect.succeed(0)),
+    hold: () => snapshot.hold?.() ?? noHold
+  }
 }
 
 /** Returns a copy of the snapshot, all of whose reads call `read`. */

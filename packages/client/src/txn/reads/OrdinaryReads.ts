@@ -18,6 +18,7 @@ import {
   batchGetCommand,
   commitTsCommand,
   getCommand,
+  plainRead,
   type ReadPoint,
   reading,
   scanCommand,
@@ -37,6 +38,8 @@ const countLimitMax = 2 ** 32 - 1
  */
 const firstResolvedTxns = 2
 
+const noLocks = plainRead(0n)
+
 /** The answer to one attempt. Without errors the attempt has succeeded, even if its result is undefined. */
 interface Answer<A> {
   readonly errors: ReadonlyArray<kvrpcpb.KeyError>
@@ -52,19 +55,20 @@ export class OrdinaryReads {
   private readonly clearLocks: ClearLocks
   private readonly ts: ReadTimestamp
   private readonly options: ReadOptions
-  private readonly ignored = new Set<bigint>()
-  private readonly committed = new Set<bigint>()
+  /** The transactions whose locks later reads pass (see `ReadPoint`). Most snapshots never need these sets. */
+  private passed: { readonly ignored: Set<bigint>; readonly committed: Set<bigint> } | undefined
 
   constructor(parts: ReadParts, clearLocks: ClearLocks, ts: ReadTimestamp, options: ReadOptions = {}) {
     this.parts = parts
     this.clearLocks = clearLocks
     this.ts = ts
     this.options = options
-    if (options.validation?.ownTs !== undefined) this.ignored.add(options.validation.ownTs)
+    const ownTs = options.validation?.ownTs
+    if (ownTs !== undefined) this.passed = { ignored: new Set([ownTs]), committed: new Set() }
   }
 
   pointAt(ts: bigint): ReadPoint {
-    const { committed, ignored } = this
+    const { committed, ignored } = this.passed ?? noLocks
     const { routing } = this.parts
     const { isReplicaRead = false, isStale = false, validation } = this.options
     const isCheck = validation?.isCheck === true && routing.stores.isEmbedded === true
@@ -223,7 +227,7 @@ export class OrdinaryReads {
     deadlineMs: number,
     first?: Answer<A>
   ): Effect.Effect<A, KvError> {
-    const { clearLocks, committed, ignored, parts } = this
+    const { clearLocks, parts } = this
     const ts = this.ts.known as bigint
     const backoff = new Backoff()
     let resolvedTxns = firstResolvedTxns
@@ -236,6 +240,8 @@ export class OrdinaryReads {
       const other = errors.find(({ locked }) => locked === undefined)
       if (other !== undefined) return Effect.fail(refusalOf(other))
       const locks = errors.flatMap(({ locked }) => locked ?? [])
+      this.passed ??= { ignored: new Set(), committed: new Set() }
+      const { committed, ignored } = this.passed
       const conflict = this.options.validation?.giveWay?.(locks)
       if (conflict !== undefined) return Effect.fail(conflict)
       const byTxn = [...Map.groupBy(locks, ({ lockVersion }) => lockVersion).values()]
