@@ -116,6 +116,15 @@ test("on a hot row, each function runs once, with two messages", async () => {
   expect(await world.owner.in(rows).get("hot")).toEqual({ n: 48 })
 })
 
+test("updates stay in a queue that takes most of their time", async () => {
+  await using world = await start(30)
+  const dbs = await four(() => world.connect(undefined, { timeoutMs: 160 }))
+  await world.prepare(dbs)
+  const seen = { runs: 0 }
+  await Promise.all(dbs.map((db) => db.in(rows).update("hot", counting(seen))))
+  expect([seen.runs, world.sent.length]).toEqual([4, 8])
+})
+
 test("with groupCommit, each function runs once too, and a group takes one turn", async () => {
   await using world = await start()
   const grouped = define("grouped", { groupCommit: true })

@@ -29,6 +29,9 @@ export interface Waiter {
   readonly connection: Connection | undefined
   /** The end of its wait, on the monotonic clock. */
   readonly endsMs: number
+  readonly sinceMs: number
+  /** Its wait ends earlier if the queue has not advanced for this long. */
+  readonly stallMs: number
   /** The turn is the waiter's, and does not expire before `renew` or `start`. */
   onTurn(turn: Turn): void
   onNoTurn(): void
@@ -53,6 +56,8 @@ interface Queue {
   turn: Turn | undefined
   waiters: Array<Waiter>
   isPassing: boolean
+  /** When a holder has last ended its turn itself. */
+  advancedMs: number
 }
 
 export class Turns {
@@ -98,7 +103,8 @@ export class Turns {
         regionId,
         turn: undefined,
         waiters: [],
-        isPassing: false
+        isPassing: false,
+        advancedMs: Number.NEGATIVE_INFINITY
       }
       this.queues.set(name, created)
       this.begin(created, waiter)
@@ -128,6 +134,12 @@ export class Turns {
 
   renew(turn: Turn): void {
     turn.endsMs = this.monotonicMs() + TURN_MS_MAX
+  }
+
+  /** Ends a turn that its holder no longer needs. Unlike an expiry, that shows the waiters that the queue advances. */
+  finish(turn: Turn): void {
+    turn.queue.advancedMs = this.monotonicMs()
+    this.end(turn)
   }
 
   /** Passes the turn on, unless it has already ended. */
@@ -203,7 +215,8 @@ export class Turns {
   private check(): void {
     const nowMs = this.monotonicMs()
     for (const queue of this.contended) {
-      this.dismiss(queue, (waiter) => isGone(waiter, nowMs))
+      const isStalled = ({ sinceMs, stallMs }: Waiter) => nowMs >= Math.max(sinceMs, queue.advancedMs) + stallMs
+      this.dismiss(queue, (waiter) => isGone(waiter, nowMs) || isStalled(waiter))
       if (queue.waiters.length > 0) this.endIfOverdue(queue)
       if (queue.waiters.length === 0) this.contended.delete(queue)
     }

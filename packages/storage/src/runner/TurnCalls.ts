@@ -19,6 +19,13 @@ import type { Runner, RunnerParts } from "./Runner.ts"
 
 const { ReadResponse } = kvrpcpb
 
+/**
+ * A read stops waiting if its queue has not advanced for a third of its `turnWaitMs`, or for this long. It does not leave
+ * a queue that is merely long, because it would then overtake the holder of the turn and make it lose.
+ */
+export const stallMsMax = 1_000
+const stallMsOf = ({ request }: TurnRead): number => Math.min(request.turnWaitMs / 3, stallMsMax)
+
 interface TurnRead {
   readonly request: kvrpcpb.ReadRequest
   readonly key: MvccKey
@@ -118,7 +125,7 @@ export class TurnCalls {
   }
 
   private end(turn: Turn): void {
-    this.turns.end(turn)
+    this.turns.finish(turn)
     const { lockWaits } = this.runner
     if (lockWaits.size > 0 && turn.queue.turn === undefined) lockWaits.wakeNext(mvccKey(turn.queue.key).stored)
   }
@@ -147,6 +154,8 @@ export class TurnCalls {
     const isWaiting = this.turns.take(read.key.user, regionId, {
       connection: read.options?.reservation?.account,
       endsMs: read.endsMs,
+      sinceMs: read.sinceMs,
+      stallMs: stallMsOf(read),
       onTurn: (turn) => this.afterLock(read, turn),
       onNoTurn: () => this.runRead(read, read.request),
       onDissolved: () => this.enqueue(read)
@@ -191,7 +200,7 @@ export class TurnCalls {
     }
     const holders = lockedBy ?? []
     const wait = { key: stored, userKey: user, startTs: 0n, holders, isTurn: true, resourceGroupTag: EMPTY }
-    const waitMs = Math.min(TURN_MS_MAX, read.endsMs - clocks.monotonicMs())
+    const waitMs = Math.min(TURN_MS_MAX, stallMsOf(read), read.endsMs - clocks.monotonicMs())
     this.runner.lockWaits.add(turn.queue.regionId, wait, waitMs, {
       released: () => (turn.queue.turn === turn ? this.withTimestamp(read, turn) : this.enqueue(read)),
       expired: withoutTurn,

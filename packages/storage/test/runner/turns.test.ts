@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test"
 import { kvrpcpb, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
 import { Clock, Duration, Effect } from "effect"
 import { checkEveryMs, Turns, turnsMax } from "../../src/command/Turns.ts"
+import { stallMsMax } from "../../src/runner/TurnCalls.ts"
 import { kvRead } from "../../src/txn/read.ts"
 import { makeTxnWorld, type TxnWorld } from "../support/txns.ts"
 import { bytes, text } from "../support/world.ts"
@@ -104,17 +105,39 @@ test("a silent client loses its turn, but not while the store writes its commit"
   expect([c.state, text(c.reply.values[0])]).toEqual(["turn", "of b"])
 })
 
-test("a read waits no longer than it allows, or than the store allows, and then gets no turn", async () => {
+test("in a stalled queue, a read waits for a third of its time or for a second, and then gets no turn", async () => {
   await start()
-  const [a, hasty, patient] = [take(), take({ turnWaitMs: 40 }), take()]
+  const [a, hasty, patient] = [take(), take({ turnWaitMs: 120 }), take()]
   world.router.hold()
   const written = world.prewrite(a.ts, { k: "of a" }, onePhase)
   await pass(50)
   expect(states(hasty, patient)).toEqual(["no turn", "waits"])
-  await pass(TURN_WAIT_MS_MAX - 50)
+  await pass(stallMsMax - 50)
   expect(patient.state).toBe("no turn")
   world.router.release()
   await written
+})
+
+test.each([
+  [1_200, 1_200],
+  [60_000, TURN_WAIT_MS_MAX]
+])("in a queue that advances, a read that allows %d ms waits for %d ms", async (turnWaitMs, waitMs) => {
+  await start()
+  const before = Array.from({ length: waitMs / 100 + 1 }, () => take())
+  const last = take({ turnWaitMs })
+  for (const one of before.slice(0, -1)) {
+    expect(last.state).toBe("waits")
+    await end(one.ts)
+    await pass(100)
+  }
+  expect(last.state).toBe("no turn")
+})
+
+test("turns that expire do not count as an advance of the queue", async () => {
+  await start()
+  const reads = Array.from({ length: 10 }, () => take())
+  await pass(stallMsMax)
+  expect(reads[9].state).toBe("no turn")
 })
 
 test("a closed connection loses its turn and its places, and a frozen one stalls the key once", async () => {

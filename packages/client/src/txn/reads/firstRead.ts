@@ -8,13 +8,14 @@
  *
  * KvRead never waits, so it may leave keys out. The ordinary commands then read those keys, which costs the store a
  * second attempt. It costs an additional round trip only if the store returned no timestamp. A first read never fails
- * the call either. It gets half of the call's time, and then the client falls back to the scheduler and the ordinary
+ * the call either. It gets a part of the call's time, and then the client falls back to the scheduler and the ordinary
  * command, which succeed or report the cause.
  */
 import { kvrpcpb, StoreFeature } from "@reefkv/wire"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { pageLimitOf } from "../../scan/pages.ts"
 import { plainRead, type TxnReply } from "../requests/commands.ts"
+import { firstReadEndMs } from "../requests/turnWait.ts"
 import { firstKeyOf, type Lookup, lookedUpIn, lookupCommand } from "./Lookup.ts"
 import type { Cancel, ReadResult } from "./Reader.ts"
 import type { ReadTimestamp } from "./ReadTimestamp.ts"
@@ -44,8 +45,9 @@ export const sendFirstRead = (
   const plain = lookupCommand(codec, lookup, withoutTimestamp, pageLimitOf(routing))
   // For a turn, any store obtains the timestamp.
   const command = lookup.turn === undefined ? { ...plain, extension } : plain
+  const endMs = firstReadEndMs(runner.nowMs(), deadlineMs, lookup.turnWaitMs)
   ts.beginFirstRead()
-  const cancel = runner.sendCancellable<TxnReply<"read">>(command, (runner.nowMs() + deadlineMs) / 2, {
+  const cancel = runner.sendCancellable<TxnReply<"read">>(command, endMs, {
     onReply: ({ value }, region) => {
       ts.setFrom(value)
       ts.turn?.onReply(read, value)

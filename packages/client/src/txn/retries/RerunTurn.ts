@@ -5,14 +5,12 @@
  * Invariant: a turn decides only when the run begins. The commit is checked like any other, and a turn keeps no writer
  * out. So a rerun that loses despite its turn keeps it, and reserves the range for its next run (Reruns.ts).
  */
-import { type kvrpcpb, StoreFeature, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
+import { type kvrpcpb, StoreFeature, TURN_MS_MAX } from "@reefkv/wire"
 import { pageLimitOf } from "../../scan/pages.ts"
 import { type Lookup, lookupCommand } from "../reads/Lookup.ts"
 import { plainRead, type TxnReply } from "../requests/commands.ts"
+import { turnWaitMsOf } from "../requests/turnWait.ts"
 import type { RetryParts } from "./RetryParts.ts"
-
-/** The fraction of the call's remaining time that a rerun may wait. It needs the rest for its run, and perhaps for a lock. */
-const waitShare = 0.25
 
 const nothing = (): void => {}
 
@@ -58,7 +56,8 @@ export class RerunTurn {
     const { key, parts } = this
     const { pd, runner } = parts.routing
     const sinceMs = runner.nowMs()
-    const turnWaitMs = Math.max(0, Math.min(TURN_WAIT_MS_MAX, Math.floor((deadlineMs - sinceMs) * waitShare)))
+    // Keep most of the time, because a rerun often loses to a first attempt despite its turn, and then needs a lock.
+    const turnWaitMs = turnWaitMsOf(parts.routing, (deadlineMs - sinceMs) / 3)
     const onReply = ({ hasTurn, version, waitedMs }: kvrpcpb.ReadResponse): void => {
       if (waitedMs > 0) parts.reruns.busyRanges.add(key, runner.nowMs())
       if (hasTurn) {

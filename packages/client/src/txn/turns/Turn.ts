@@ -7,13 +7,14 @@
  *
  * Invariant: a turn decides only when the first read runs. The commit is checked like any other.
  */
-import { type kvrpcpb, StoreFeature, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
+import { type kvrpcpb, StoreFeature, TURN_MS_MAX } from "@reefkv/wire"
 import type { Routing } from "../../routing/makeRouting.ts"
 import { pageLimitOf } from "../../scan/pages.ts"
 import type { WriteBuffer } from "../buffer/WriteBuffer.ts"
 import type { Call } from "../call/Call.ts"
 import { type FirstReadTurn, type Lookup, lookupCommand } from "../reads/Lookup.ts"
 import { plainRead } from "../requests/commands.ts"
+import { turnWaitMsOf } from "../requests/turnWait.ts"
 import type { BusyKeys } from "./BusyKeys.ts"
 
 /**
@@ -21,11 +22,6 @@ import type { BusyKeys } from "./BusyKeys.ts"
  * twice in a row, and a lock costs a write.
  */
 const runsWithoutLockMax = 4
-/**
- * The fraction of the call's remaining time that a read may wait. The store must answer well before the client gives the
- * first read up, after half of that time, or the turn would go to a read that no longer exists.
- */
-const waitShare = 0.25
 
 /** OpenTransaction.ts describes the members. */
 interface Attempt {
@@ -70,9 +66,8 @@ export class Turn implements FirstReadTurn {
     this.key = key
     if (key === undefined || !this.isWanted(key)) return read
     this.hasAsked = true
-    const leftMs = this.attempt.deadlineMs - this.nowMs()
-    const turnWaitMs = Math.max(0, Math.min(TURN_WAIT_MS_MAX, Math.floor(leftMs * waitShare)))
-    return { ...read, turn: "take", turnWaitMs }
+    const { deadlineMs, parts } = this.attempt
+    return { ...read, turn: "take", turnWaitMs: turnWaitMsOf(parts.routing, deadlineMs - this.nowMs()) }
   }
 
   private isWanted(key: Uint8Array): boolean {

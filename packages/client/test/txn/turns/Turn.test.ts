@@ -1,6 +1,6 @@
 /** The decisions of one attempt's turn. tests/product/crowds/hotRow.test.ts runs them against a store. */
 import { expect, test } from "bun:test"
-import { kvrpcpb, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
+import { kvrpcpb, TURN_MS_MAX } from "@reefkv/wire"
 import { Contention } from "../../../src/txn/call/Contention.ts"
 import { BusyKeys, busyMs } from "../../../src/txn/turns/BusyKeys.ts"
 import { Turn } from "../../../src/txn/turns/Turn.ts"
@@ -15,7 +15,11 @@ const start = (changes = {}) => {
     call: { isOwn: true, nesting: { isInner: false }, contention, attemptsMax: 100 },
     deadlineMs: 15_000,
     writes: { find: () => ({}) },
-    parts: { routing: { runner, stores: {} }, busyKeys: new BusyKeys(), reruns: { isOwn: () => false } },
+    parts: {
+      routing: { runner, settings: { attemptTimeoutMs: 5_000 }, stores: {} },
+      busyKeys: new BusyKeys(),
+      reruns: { isOwn: () => false }
+    },
     ...changes
   }
   const turn = Turn.of(attempt)
@@ -27,7 +31,7 @@ const start = (changes = {}) => {
 
 test("an attempt with locks waits for no turn, and others wait for a part of their time", () => {
   expect([start({ blocksOthers: true }).turn, start({ rerunLock: {} }).turn]).toEqual([undefined, undefined])
-  expect([start().asked.turnWaitMs, start({ deadlineMs: 100 }).asked.turnWaitMs]).toEqual([TURN_WAIT_MS_MAX, 25])
+  expect([start().asked.turnWaitMs, start({ deadlineMs: 100 }).asked.turnWaitMs]).toEqual([3_750, 75])
 })
 
 test("a turn that the attempt cannot use is ended at once", () => {
