@@ -201,6 +201,22 @@ test("a slow schema stalls the row for one turn, and a hasty update waits for a 
   expect([world.count("take"), world.count("pessimisticLock")]).toEqual([3, 1])
 })
 
+test("an update whose schema keeps writing its row is refused as early as without turns", async () => {
+  await using world = await start()
+  const runs = []
+  for (const features of [STORE_FEATURES, of014]) {
+    const db = await world.connect(features)
+    const write = () => db.transaction((tx) => tx.in(meddling).put("hot", { n: 0 }))
+    const meddling = define("meddling", {}, async (value) => value.meddles && (await db.outside(write)))
+    await world.prepare([db], meddling)
+    const seen = { runs: 0 }
+    const updating = db.in(meddling).update("hot", counting(seen, { meddles: true }))
+    expect(await updating.catch(({ reason }) => reason)).toBe("invalid-argument")
+    runs.push(seen.runs)
+  }
+  expect(runs[0]).toBe(runs[1])
+})
+
 test("a store without the scheduler's leader is asked for turns only while the row is busy", async () => {
   await using world = await start()
   const dbs = await four(() => world.connect(PLAIN_STORE_FEATURES))

@@ -30,6 +30,7 @@ interface Attempt {
   readonly startTs: bigint | undefined
   readonly writes: Pick<WriteBuffer, "find">
   readonly blocksOthers: boolean
+  readonly hasInner: boolean
   readonly rerunLock: object | undefined
   readonly reservationLock: Uint8Array | undefined
   readonly winnerTs: bigint | undefined
@@ -96,6 +97,8 @@ export class Turn implements FirstReadTurn {
     const { call, parts, reservationLock } = attempt
     // No turn waits for a reservation, which belongs to the lock of another key.
     if (key === undefined || reservationLock !== undefined) return false
+    // The function may have caused the conflict with a write of its own, which only Reruns.ts stops from repeating.
+    if (attempt.hasInner) return false
     if (call.contention.attempts >= runsWithoutLockMax || call.contention.attempts + 1 >= call.attemptsMax) return false
     // A function that is too slow for one turn would also lose the next one, and stall the key once more.
     if (given !== undefined) return this.nowMs() - given.sinceMs < TURN_MS_MAX
