@@ -37,6 +37,7 @@ export const makeStore = Effect.fnUntraced(function* (
     readonly forwardTargets?: ForwardTargets
     readonly replies?: ReplyMemory
     readonly replyLimit?: ReplyLimit
+    readonly timestamp?: bigint
   } = {}
 ) {
   const engine = makeMemoryEngine()
@@ -57,7 +58,7 @@ export const makeStore = Effect.fnUntraced(function* (
     clocks,
     router,
     engine,
-    scheduler: { timestamp: Effect.succeed(0n), gcSafePoint: Effect.succeed(0n) }
+    scheduler: { timestamp: Effect.succeed(options.timestamp ?? 0n), gcSafePoint: Effect.succeed(0n) }
   })
   const tikv = yield* makeTikvService({
     clusterId: CLUSTER_ID,

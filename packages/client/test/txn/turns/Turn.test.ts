@@ -54,6 +54,17 @@ test.each([
   expect(world.ends).toBe(ends)
 })
 
+test("an inner transaction waits for no turn, because its holder may be waiting for the outer one", () => {
+  expect(start({ call: { isOwn: true, nesting: { isInner: true } } }).turn).toBeUndefined()
+})
+
+test("a last attempt takes a lock instead of another turn", () => {
+  const contention = Object.assign(new Contention(), { attempts: 1 })
+  const { grant, turn } = start({ call: { isOwn: true, nesting: {}, contention, attemptsMax: 2 } })
+  grant()
+  expect(turn.retriesAtOnce).toBe(false)
+})
+
 test("the wait counts as contention, so that a timeout names its cause", () => {
   const { contention, grant } = start()
   grant(300)
