@@ -52,6 +52,27 @@ test("a last attempt does not rely on its turn", async () => {
   expect(t.locked()).toEqual([["d"]])
 })
 
+test("a rerun with a turn and a lock reads the writes from before that lock", async () => {
+  await using t = await withTurns()
+  t.network = async (request) => {
+    if (request.case === "pessimisticLock") await t.rivalPut("d/late")
+    return t.deliver(request)
+  }
+  expect(await inserting(t, t.client, "d/1", { attempts: 2 })).toBe(2)
+})
+
+test("a rerun that loses on a read outside its range gets a newer snapshot than that of its turn", async () => {
+  await using t = await withTurns()
+  let runs = 0
+  await t.client.transactionAsync(async (txn) => {
+    await t.run(Stream.runCollect(txn.scan(range)))
+    await txn.getAsync("r")
+    txn.put("d/1", "new")
+    if (++runs <= 2) await t.rivalPut(runs === 1 ? "d/rival" : "r")
+  })
+  expect(runs).toBe(3)
+})
+
 test("a rerun that throws passes its turn on", async () => {
   await using t = await withTurns()
   const inRerun = () => Promise.reject(new Error("sold out"))

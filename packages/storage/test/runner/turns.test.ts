@@ -105,6 +105,15 @@ test("a silent client loses its turn, but not while the store writes its commit"
   expect([c.state, text(c.reply.values[0])]).toEqual(["turn", "of b"])
 })
 
+test("a client that falls silent after a refused prewrite loses its turn", async () => {
+  await start()
+  const [a, b] = [take(), take()]
+  await world.prewrite(a.ts + 1, { k: "of another" }, onePhase)
+  await world.prewrite(a.ts, { k: "of a" }, onePhase)
+  await pass(TURN_MS_MAX)
+  expect(b.state).toBe("turn")
+})
+
 test("in a stalled queue, a read waits for a third of its time or for a second, and then gets no turn", async () => {
   await start()
   const [a, hasty, patient] = [take(), take({ turnWaitMs: 120 }), take()]
