@@ -7,6 +7,7 @@ import { serverNames, whyNoTikv } from "./TikvCluster.ts"
 export const tikvParts: Readonly<Record<string, readonly [string, ...Array<string>]>> = {
   v1: ["features", "V1"],
   v2: ["features", "V2"],
+  crowds: ["crowds"],
   keyspaces: ["keyspaces"],
   gc: ["gc"],
   ctl: ["ctl"],

@@ -37,7 +37,7 @@ export const operationsOf = (world: World, { inRange, outside, range }: (typeof 
     list: async () => (await world.run(Stream.runCollect(txn.scan({ start, end })))).length
   }
 }
-type Operations = ReturnType<typeof operationsOf>
+export type Operations = ReturnType<typeof operationsOf>
 
 export interface Crowd {
   /** Makes the reads of one caller, and returns the function that makes its writes. That function's result is checked. */
@@ -49,6 +49,8 @@ export interface Crowd {
   /** How many callers must commit one after the other. */
   readonly turns: (callers: number) => number
   readonly runsMax: number
+  /** True if only a reservation lets the callers commit while the other client writes. TiKV has none. */
+  readonly needsReservation?: boolean
   /** The larger of the two sizes whose requests are compared, if it is not 1,000. */
   readonly manyCallers?: number
 }
@@ -131,6 +133,7 @@ export const crowds: Record<string, Crowd> = {
   "all list a busy range": {
     read: copying((t) => t.list()),
     other: { times: always, write: insert },
+    needsReservation: true,
     turns: () => 0,
     runsMax: 4
   },
@@ -163,6 +166,7 @@ export const crowds: Record<string, Crowd> = {
   "half list a range, and half insert into it": {
     read: async (t, id) => (id % 2 === 0 ? copying((own) => own.list())(t, id) : () => void insert(t, 10_000 + id)),
     other: { times: always, write: insert },
+    needsReservation: true,
     turns: () => 0,
     runsMax: 4
   }
