@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { awaitCondition, makeWorkplace, spawnProcess } from "@reefkv/node/testing"
+import { adapterPrograms } from "./tikv/features/adapters.ts"
 import { Server } from "./tikv/TikvCluster.ts"
 
 test.each([
@@ -31,4 +32,10 @@ test("a logged panic and an unrequested end are crashes, and a kill is none", as
   const panic = '[2027/01/01 00:00:01.000 +00:00] [FATAL] [lib.rs:480] ["index out of bounds"]'
   await Bun.write(at("log/server-rotated.log"), panic)
   expect(server.crashes()).toContain(`store: ${panic}`)
+})
+
+test("each program of the adapters' guide can be made to connect to a cluster", async () => {
+  for (const program of await adapterPrograms("127.0.0.1:2379", { apiVersion: "V2" })) {
+    expect(program).toContain('{"apiVersion":"V2"}')
+  }
 })
