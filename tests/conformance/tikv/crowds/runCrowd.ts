@@ -1,25 +1,53 @@
 /** Runs a crowd of the sweep (tests/product/crowds) on a collection, in real time, and checks its results and its rows. */
 import { deepEqual } from "node:assert/strict"
+import { hex, makeKeyCodec } from "@reefkv/wire"
 import { collection, type Database, unchecked } from "reefkv"
+import { packKey } from "../../../../packages/database/src/format/key.ts"
+import { rowKeyOf } from "../../../../packages/database/src/format/layout.ts"
 import { crowds, layouts, type Operations, upTo } from "../../../product/crowds/crowds.ts"
+import { until } from "../PdApi.ts"
+import type { TikvCluster } from "../TikvCluster.ts"
+
+export interface Setting {
+  readonly cluster: TikvCluster
+  /** The name of a new collection. */
+  readonly name: string
+  /** The callers take them in turn. */
+  readonly clients: ReadonlyArray<Database>
+  /** Makes the writes beside the callers. */
+  readonly rival: Database
+}
 
 export interface Case {
   readonly crowd: string
+  readonly layout: keyof typeof layouts
   readonly callers: number
   /** How long each run of a function waits between its reads and its writes. */
   readonly waitMs: number
 }
 
-const { inRange, outside, range } = layouts["one region"]
 const otherEveryMs = 20
 /** Inserts keep the readers of a range from committing on TiKV, so they must end. */
 const insertsMax = 20
 
-/** The callers take the `clients` in turn. `rival` makes the writes beside them. */
-export const runCrowd = async (name: string, clients: ReadonlyArray<Database>, rival: Database, one: Case) => {
-  const { callers, crowd, waitMs } = one
+/** The layouts expect a region to begin at the row "m". */
+const split = async ({ api, options }: TikvCluster, name: string): Promise<void> => {
+  const codec = makeKeyCodec(options.apiVersion ?? "V1", "txn")
+  const key = hex(codec.encodeRegionKey(rowKeyOf(name, packKey(["m"])))).toUpperCase()
+  const regionOfKey = async () => (await api.regions()).findLast(({ start_key }) => start_key <= key)
+  const region_id = (await regionOfKey())?.id
+  await api.call("v1/operators", { name: "split-region", region_id, policy: "usekey", keys: [key] })
+  await until("the region has split", async () => (await regionOfKey())?.start_key === key)
+}
+
+export const runCrowd = async (
+  { clients, cluster, name, rival }: Setting,
+  { callers, crowd, layout, waitMs }: Case
+) => {
+  const { inRange, outside, range } = layouts[layout]
   const { needsReservation, other, read, results = () => [] } = crowds[crowd]!
   const rows = collection(name, { key: [String], value: unchecked<number>() })
+  if (layout !== "one region") await split(cluster, name)
   // Each client loads the collection's shape now, so that the crowd sends only its own requests.
   for (const db of [rival, ...clients]) await db.in(rows).put("z", 0)
   /** No crowd lowers a value, so each row must end with the highest value that was acknowledged. */

@@ -5,13 +5,13 @@
 import { deepEqual, equal, ok } from "node:assert/strict"
 import { collection, queue, unchecked } from "reefkv"
 import { BatchLane } from "../../../../packages/client/src/store/BatchLane.ts"
-import { crowds, upTo } from "../../../product/crowds/crowds.ts"
+import { crowds, layouts, upTo } from "../../../product/crowds/crowds.ts"
 import { check, runPart } from "../checks.ts"
 import { connectTo, startCluster } from "../clients.ts"
 import { type Case, runCrowd } from "../crowds/runCrowd.ts"
 import { until } from "../PdApi.ts"
 
-const guests = "three insert after a count"
+const guests = { crowd: "three insert after a count", layout: "one region", waitMs: 0 } as const
 const numbered = { key: [Number], value: unchecked<number>() } as const
 
 /** The requests of all clients of this process to the stores. */
@@ -31,24 +31,27 @@ await runPart(async () => {
 
   let crowdsRun = 0
   const run = async (clients: number, one: Case) => {
+    const setting = { cluster, name: `crowd${crowdsRun++}`, clients: four.slice(0, clients), rival }
     const before = requests
-    const { runsMax, runsMean } = await runCrowd(`crowd${crowdsRun++}`, four.slice(0, clients), rival, one)
+    const { runsMax, runsMean } = await runCrowd(setting, one)
     const sent = requests - before
     const note = `${runsMean.toFixed(1)} runs and ${(sent / one.callers).toFixed(1)} requests each, at most ${runsMax} runs`
     return { note, runsMax, sent }
   }
 
-  for (const crowd of Object.keys(crowds)) {
-    await check(`${crowd}, 20 callers in four clients`, async () => {
-      const { note } = await run(4, { crowd, callers: 20, waitMs: 0 })
-      return note
-    })
+  for (const layout of Object.keys(layouts) as Array<Case["layout"]>) {
+    for (const crowd of Object.keys(crowds)) {
+      await check(`${crowd}, ${layout}, 20 callers in four clients`, async () => {
+        const { note } = await run(4, { crowd, layout, callers: 20, waitMs: 0 })
+        return note
+      })
+    }
   }
 
   for (const clients of [1, 4]) {
     await check(`1,000 guests send at most six times the requests of 200; clients: ${clients}`, async () => {
-      const few = await run(clients, { crowd: guests, callers: 200, waitMs: 0 })
-      const many = await run(clients, { crowd: guests, callers: 1_000, waitMs: 0 })
+      const few = await run(clients, { ...guests, callers: 200 })
+      const many = await run(clients, { ...guests, callers: 1_000 })
       const note = `${few.note}; then ${many.note}`
       ok(many.sent <= 6 * few.sent, note)
       return note
@@ -56,7 +59,8 @@ await runPart(async () => {
   }
 
   await check("300 callers commit in two runs after one change of the row that they read", async () => {
-    const { note, runsMax } = await run(1, { crowd: "all read a row that changes once", callers: 300, waitMs: 100 })
+    const crowd = "all read a row that changes once"
+    const { note, runsMax } = await run(1, { crowd, layout: "one region", callers: 300, waitMs: 100 })
     equal(runsMax, 2, note)
     return note
   })
@@ -97,6 +101,28 @@ await runPart(async () => {
   await check("the reader of a busy range fails with `contention`, unless it uses snapshot isolation", async () => {
     equal((await copyBeside("range", "range", 200, { attempts: 5 })).outcome, "contention")
     deepEqual(await copyBeside("isolated", "range", 200, { isolation: "snapshot" }), { outcome: "committed", runs: 1 })
+  })
+
+  await check("a fast writer does not starve a slow one", async () => {
+    const rows = collection("starved", numbered)
+    await db.in(rows).put(0, 0)
+    let [fast, runs, isOver] = [0, 0, false]
+    const updateFast = async () => {
+      for (; !isOver; fast++) await rival.in(rows).update(0, (n) => n + 1)
+    }
+    const slow = db
+      .transaction(async (tx) => {
+        const [n = 0, before] = [await tx.in(rows).get(0), fast]
+        await Bun.sleep(300)
+        if (++runs === 1) await until("a conflicting update", () => fast > before + 1)
+        await tx.in(rows).put(0, n + 1)
+      })
+      .finally(() => {
+        isOver = true
+      })
+    await Promise.all([slow, updateFast()])
+    equal(await db.in(rows).get(0), fast + 1)
+    return `${runs} runs`
   })
 
   for (const groupCommit of [false, true]) {
