@@ -108,14 +108,18 @@ await runPart(async () => {
     return child
   }
   const move = async (stopOld: () => Promise<unknown>): Promise<string | undefined> => {
+    // TiKV cannot refuse a late raw write, so the guide asks for a confirmation that the previous follower has ended.
+    const mustConfirm = apiVersion === "V2" && variables["NEW"] === cluster.address
+    const confirmed = (line: string) => (mustConfirm ? `${line} --previous-ended` : line)
     // The guide promises that an interrupted follower continues.
     await (await startUntil(follow, /^following/)).kill()
-    const follower = await startUntil(follow, /^following/)
+    const follower = await startUntil(confirmed(follow), /^following/)
     const early = variables["NEW"] === last ? connect(last) : connectTo(cluster)
     match(await early.then(() => "connected", String), /half restored/)
     await stopOld()
-    await outputOf(start(finish))
-    await outputOf(follower)
+    if (mustConfirm) await follower.kill()
+    await outputOf(start(confirmed(finish)))
+    if (!mustConfirm) await outputOf(follower)
     const compared = await outputOf(start(compare))
     match(compared, /all equal$/)
     return compared.split("\n").at(-1)
