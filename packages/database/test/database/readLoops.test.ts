@@ -1,8 +1,12 @@
 /** A loop of awaited reads holds up no commit, and no commit falls between two writes of a task because of such a loop. */
 import { afterEach, beforeEach, expect, test } from "bun:test"
+import { PairPage } from "@reefkv/wire"
 import { type VirtualStore, virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { callsPerLoopTick, callsPerQuietLoopTick } from "../../../client/src/facade/CallBudget.ts"
+import { ReadResult } from "../../../client/src/txn/reads/Reader.ts"
 import { collection, type Database, queue, unchecked } from "../../../reefkv/src/index.ts"
+import { QueueReader } from "../../src/inspect/browse/QueueReader.ts"
+import { rowsPerYield } from "../../src/time/TimeSlices.ts"
 
 const items = collection("items", { key: [Number], value: unchecked<number>() })
 const work = queue("work", { value: unchecked<string>() })
@@ -61,6 +65,17 @@ test("large results use up the budget sooner", async () => {
   const keys = Array.from({ length: 16 * 32 }, () => 0)
   const turned = new Promise((resolve) => setImmediate(resolve))
   expect(await endsBeside(turned, () => db.in(items).getMany(keys), 1, callsPerQuietLoopTick / 16)).toBe(true)
+})
+
+test("the event loop turns while a queue counts many messages by their values", async () => {
+  const entries = PairPage.of(Array.from({ length: rowsPerYield }, () => [Uint8Array.of(1), Uint8Array.of(1)]))
+  let [hasTurned, pages] = [false, 0]
+  const read = ({ page }, done) =>
+    void done(new ReadResult(1n, [], { entries, count: entries.length, rest: ++pages < 4 ? page.range : undefined }))
+  const reader = new QueueReader({ reader: { read } }, "work", 1)
+  setImmediate(() => (hasTurned = true))
+  await reader.scan(reader.rangeOf("delayed"), () => true)
+  expect(hasTurned).toBe(true)
 })
 
 test("a transaction commits beside several loops that read its row", async () => {
