@@ -194,8 +194,8 @@ export const inJobs: MutantsByName = {
     what: "an addition is written again after its answer was lost",
     workload: "counters",
     in: "Adder.enqueue",
-    from: "this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum))",
-    to: "this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum)).catch(() => this.store.transaction((txn) => changeCounter(txn, txn.get, batch.sum)))"
+    from: "return this.store.transaction(",
+    to: "return ((body) => this.store.transaction(body).catch(() => this.store.transaction(body)))("
   },
   "counter-ttl-extended": {
     what: "each addition extends the TTL of a counter",

@@ -17,7 +17,7 @@ export const inRoundTrips: MutantsByName = {
   },
   "first-read-omits-keys": {
     what: "the keys that a store has left out of a first read count as absent",
-    workload: "append",
+    workload: "scenario/txn/first-read-across-regions",
     in: "PendingRead.complete",
     from: "found.values.length >= request.keys.length",
     to: "(found.values = request.keys.map((_, i) => found.values[i]))"

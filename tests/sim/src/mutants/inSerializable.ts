@@ -38,7 +38,7 @@ export const inSerializable: MutantsByName = {
   },
   "row-not-recorded": {
     what: "a transaction does not check the rows that KvRead has returned with their index entries",
-    workload: "lookups",
+    workload: "scenario/txn/first-read-of-a-row",
     in: "RecordedReads.add",
     from: "i < found.values.length",
     to: "i < request.keys.length"

@@ -1,5 +1,5 @@
 /** The first read of a snapshot, which gets its timestamp from the store. */
-import type { KvError, Transaction, TxnClientService } from "@reefkv/client"
+import { type KvError, reading, type Transaction, type TxnClientService } from "@reefkv/client"
 import type { Hand } from "@reefkv/sim"
 import { Effect, Stream } from "effect"
 import type { TxnProcess } from "../../TxnProcess.ts"
@@ -97,6 +97,38 @@ export const firstReads: Scenarios = {
         untilSent()
         s.assert(found === expected, `a first read has returned [${found}] instead of [${expected}]`)
       }
+    }
+  },
+  "txn/first-read-of-a-row": {
+    what: "a commit checks the row that a first read has returned together with its index entry",
+    options: nodes,
+    plot: (s) => {
+      const t = new Transacting(s)
+      t.do("an entry and its row", (client) => client.transaction(writeAll(["entry", "row/new"])))
+      const process = connected(t)
+      const encoder = new TextEncoder()
+      const request = { keys: [encoder.encode("entry")], rowPrefix: encoder.encode("row/") }
+      const rows: Array<string> = []
+      let isDeleted = false
+      const body = Effect.fnUntraced(function* (txn: Transaction) {
+        rows.push(
+          yield* reading(
+            txn.reader,
+            () => request,
+            ({ values }) => textOfValue(values[1])
+          )
+        )
+        while (!isDeleted) yield* Effect.sleep(1)
+        txn.put("other", "new")
+      })
+      const untilSent = intercept(s, process, "KvRead", "pass")
+      const commit = t.begin("a commit", (client) => client.transaction(body, { isolation: "serializable" }), process)
+      untilSent()
+      s.until("the row is read", () => rows.length > 0)
+      t.do("a delete", (client) => client.transaction((txn) => Effect.sync(() => txn.delete("row/new"))))
+      isDeleted = true
+      t.end("a commit", commit)
+      s.assert(rows.join() === "new,", `the runs of the transaction have read [${rows}]`)
     }
   },
   "txn/first-read-without-an-answer": {
