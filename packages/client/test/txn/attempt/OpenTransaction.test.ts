@@ -4,8 +4,9 @@ import { getEventListeners } from "node:events"
 import { Effect, Stream } from "effect"
 import type { OpenTransaction } from "../../../src/txn/attempt/OpenTransaction.ts"
 import { holdEveryMs } from "../../../src/txn/history/Holds.ts"
+import { Cursor } from "../../../src/txn/reads/Cursor.ts"
 import { batchGet, get, getAsync, scan } from "../../../src/txn/reads/effectReads.ts"
-import { countWith } from "../../reads.ts"
+import { countWith, readWith } from "../../reads.ts"
 import { bytes, conflictOn, type Scripted, scripted, text } from "../scripted.ts"
 
 /** Runs `use` in a transaction, and reports a failed expectation. */
@@ -66,10 +67,11 @@ describe("reads", () => {
     })
   })
 
-  test("a scan that has ended keeps no old values of the buffer", async () => {
+  test("a scan or a lookup that has ended keeps no old values of the buffer", async () => {
     const t = scripted()
     await inside(t, async (txn) => {
       await reads.scan(t, txn)
+      await t.effect(readWith(txn.reader, { keys: [bytes("a")], rowPrefix: bytes("r") }))
       expect(txn.writes.history).toBeUndefined()
     })
   })
@@ -134,6 +136,19 @@ describe("an attempt", () => {
     ]
     for (const call of calls) await expect(call()).rejects.toThrow("the transaction has ended")
     expect([t.log, t.holds.size]).toEqual([[], 0])
+  })
+
+  test.each(["snapshot", "serializable"])("with the isolation %s refuses a page after its end", async (isolation) => {
+    const t = scripted()
+    const cursor = new Cursor({ start: bytes("a"), end: bytes("z") }, 9, false)
+    let reader: OpenTransaction["reader"]
+    const body = async (txn) => {
+      reader = txn.reader
+      txn.put("a", "1")
+      cursor.advance((await t.effect(readWith(reader, cursor.request))).page)
+    }
+    await inside(t, body, { isolation })
+    await expect(t.effect(readWith(reader, cursor.request))).rejects.toThrow("the transaction has ended")
   })
 
   test("sends each kind of write, and renews a limit once that was given twice", async () => {

@@ -61,6 +61,15 @@ test.each([...readsOfKeys, ...readsOfRanges])(
   }
 )
 
+test("settling waits for the rows that are read after their index entry", async () => {
+  const t = recorded(undefined, { features: 0, keys: ["a", "rA"] })
+  t.slow.store = true
+  t.reads.reader.read({ keys: [a], rowPrefix: toBytes("r") }, () => {})
+  const settling = t.time.fork(Effect.map(t.recording.settle(), t.keys))
+  for (const answer of t.late.store) answer()
+  expect(await t.time.join(settling)).toEqual(["a=A", "rA=RA"])
+})
+
 test("a cancelled read does not delay the settling", () => {
   const t = recorded()
   t.slow.store = true

@@ -239,6 +239,36 @@ describe("a read of index entries and their rows", () => {
   })
 })
 
+describe("a read that waits", () => {
+  test("is cancelled in its last step, also if the steps before it have ended at once", () => {
+    const t = start({ features: StoreFeature.read | StoreFeature.timestamp })
+    t.replies.push({})
+    t.slow.scheduler = true
+    const cancel = t.reads().reader.read({ keys: [a] }, () => {})
+    cancel()
+    t.late.scheduler[0]()
+    expect([t.cancelled, t.ts.known]).toEqual([0, undefined])
+  })
+
+  test("fails if the close of the client interrupts it", async () => {
+    const [t, fibers] = [start(), []]
+    t.routing.fork = (work) => fibers[fibers.push(t.time.fork(work)) - 1]
+    t.slow.store = true
+    const reading = Effect.runPromise(t.reads().batchGet([a, z]))
+    fibers[0].interruptUnsafe()
+    await expect(promptly(reading)).rejects.toMatchObject({ reason: "closed" })
+  })
+
+  test("is not affected by a later change of its key's bytes", async () => {
+    const [t, key] = [start(), Uint8Array.from(a)]
+    t.slow.scheduler = true
+    const reading = t.reads().getAsync(key)
+    key.set(toBytes("b"))
+    t.late.scheduler[0]()
+    expect(textOf(await promptly(reading))).toBe("A")
+  })
+})
+
 describe("a hold", () => {
   test("protects nothing before there is a timestamp, and then reads the given key", () => {
     const t = start()
