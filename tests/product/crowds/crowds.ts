@@ -1,5 +1,7 @@
 /** The crowds of the sweep: what each caller reads and writes, and what another client writes meanwhile. */
+
 import { Stream } from "effect"
+import { countWith } from "../../../packages/client/test/reads.ts"
 import type { World } from "../commitSweep/World.ts"
 
 const bytes = (key: string) => new TextEncoder().encode(key)
@@ -31,11 +33,11 @@ export const operationsOf = (world: World, { inRange, outside, range }: (typeof 
       return value
     },
     count: async (): Promise<number> =>
-      (await world.run(txn.frozen().direct.count({ start, end }, Number.MAX_SAFE_INTEGER, false))).count,
+      (await world.run(countWith(txn.reader, { start, end }, Number.MAX_SAFE_INTEGER, false))).count,
     list: async () => (await world.run(Stream.runCollect(txn.scan({ start, end })))).length
   }
 }
-type Operations = ReturnType<typeof operationsOf>
+export type Operations = ReturnType<typeof operationsOf>
 
 export interface Crowd {
   /** Makes the reads of one caller, and returns the function that makes its writes. That function's result is checked. */
@@ -47,6 +49,8 @@ export interface Crowd {
   /** How many callers must commit one after the other. */
   readonly turns: (callers: number) => number
   readonly runsMax: number
+  /** True if only a reservation lets the callers commit while the other client writes. TiKV has none. */
+  readonly needsReservation?: boolean
   /** The larger of the two sizes whose requests are compared, if it is not 1,000. */
   readonly manyCallers?: number
 }
@@ -129,6 +133,7 @@ export const crowds: Record<string, Crowd> = {
   "all list a busy range": {
     read: copying((t) => t.list()),
     other: { times: always, write: insert },
+    needsReservation: true,
     turns: () => 0,
     runsMax: 4
   },
@@ -161,6 +166,7 @@ export const crowds: Record<string, Crowd> = {
   "half list a range, and half insert into it": {
     read: async (t, id) => (id % 2 === 0 ? copying((own) => own.list())(t, id) : () => void insert(t, 10_000 + id)),
     other: { times: always, write: insert },
+    needsReservation: true,
     turns: () => 0,
     runsMax: 4
   }

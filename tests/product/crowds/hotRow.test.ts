@@ -116,6 +116,15 @@ test("on a hot row, each function runs once, with two messages", async () => {
   expect(await world.owner.in(rows).get("hot")).toEqual({ n: 48 })
 })
 
+test("updates stay in a queue that takes most of their time", async () => {
+  await using world = await start(30)
+  const dbs = await four(() => world.connect(undefined, { timeoutMs: 160 }))
+  await world.prepare(dbs)
+  const seen = { runs: 0 }
+  await Promise.all(dbs.map((db) => db.in(rows).update("hot", counting(seen))))
+  expect([seen.runs, world.sent.length]).toEqual([4, 8])
+})
+
 test("with groupCommit, each function runs once too, and a group takes one turn", async () => {
   await using world = await start()
   const grouped = define("grouped", { groupCommit: true })
@@ -190,6 +199,22 @@ test("a slow schema stalls the row for one turn, and a hasty update waits for a 
   expect([await slowly, seen.runs]).toEqual([{ n: 3, isSlow: true }, 2])
   // The second run of the slow update had a lock instead of a turn.
   expect([world.count("take"), world.count("pessimisticLock")]).toEqual([3, 1])
+})
+
+test("an update whose schema keeps writing its row is refused as early as without turns", async () => {
+  await using world = await start()
+  const runs = []
+  for (const features of [STORE_FEATURES, of014]) {
+    const db = await world.connect(features)
+    const write = () => db.transaction((tx) => tx.in(meddling).put("hot", { n: 0 }))
+    const meddling = define("meddling", {}, async (value) => value.meddles && (await db.outside(write)))
+    await world.prepare([db], meddling)
+    const seen = { runs: 0 }
+    const updating = db.in(meddling).update("hot", counting(seen, { meddles: true }))
+    expect(await updating.catch(({ reason }) => reason)).toBe("invalid-argument")
+    runs.push(seen.runs)
+  }
+  expect(runs[0]).toBe(runs[1])
 })
 
 test("a store without the scheduler's leader is asked for turns only while the row is busy", async () => {

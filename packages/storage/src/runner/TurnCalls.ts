@@ -7,7 +7,6 @@
  */
 import { compareBytes, EMPTY, kvrpcpb, type RegionId, regionError, TURN_MS_MAX, TURN_WAIT_MS_MAX } from "@reefkv/wire"
 import { Effect, Exit } from "effect"
-import type { ClientCalls } from "../ClientCalls.ts"
 import type { Done, RunOptions } from "../command/ClientCall.ts"
 import type { StepShape } from "../command/TransactionSteps.ts"
 import { type Turn, Turns } from "../command/Turns.ts"
@@ -19,6 +18,13 @@ import { kvRead } from "../txn/read.ts"
 import type { Runner, RunnerParts } from "./Runner.ts"
 
 const { ReadResponse } = kvrpcpb
+
+/**
+ * A read stops waiting if its queue has not advanced for a third of its `turnWaitMs`, or for this long. It does not leave
+ * a queue that is merely long, because it would then overtake the holder of the turn and make it lose.
+ */
+export const stallMsMax = 1_000
+const stallMsOf = ({ request }: TurnRead): number => Math.min(request.turnWaitMs / 3, stallMsMax)
 
 interface TurnRead {
   readonly request: kvrpcpb.ReadRequest
@@ -36,13 +42,13 @@ export class TurnCalls {
   private readonly turns: Turns
   private readonly parts: RunnerParts
   private readonly runner: Runner
-  private readonly runNow: ClientCalls["run"]
+  private readonly runNow: Runner["run"]
   private readonly fork: Fork
   private isStopped = false
   /** The regions whose waiters are about to be woken. */
   private changed: Set<RegionId> | undefined
 
-  constructor(parts: RunnerParts, runner: Runner, runNow: ClientCalls["run"], fork: Fork) {
+  constructor(parts: RunnerParts, runner: Runner, runNow: Runner["run"], fork: Fork) {
     this.parts = parts
     this.runner = runner
     this.runNow = runNow
@@ -80,7 +86,7 @@ export class TurnCalls {
   }
 
   /** Runs any request of a client. */
-  readonly run: ClientCalls["run"] = (command, request, deadlineMs, answer, options) => {
+  readonly run: Runner["run"] = (command, request, deadlineMs, answer, options) => {
     const { shape } = command
     if (command.method.path === kvRead.method.path) {
       // The compiler cannot narrow the types of a generic command by its path.
@@ -119,7 +125,7 @@ export class TurnCalls {
   }
 
   private end(turn: Turn): void {
-    this.turns.end(turn)
+    this.turns.finish(turn)
     const { lockWaits } = this.runner
     if (lockWaits.size > 0 && turn.queue.turn === undefined) lockWaits.wakeNext(mvccKey(turn.queue.key).stored)
   }
@@ -148,6 +154,8 @@ export class TurnCalls {
     const isWaiting = this.turns.take(read.key.user, regionId, {
       connection: read.options?.reservation?.account,
       endsMs: read.endsMs,
+      sinceMs: read.sinceMs,
+      stallMs: stallMsOf(read),
       onTurn: (turn) => this.afterLock(read, turn),
       onNoTurn: () => this.runRead(read, read.request),
       onDissolved: () => this.enqueue(read)
@@ -175,9 +183,10 @@ export class TurnCalls {
    */
   private afterLock(read: TurnRead, turn: Turn): void {
     const { stored, user } = read.key
-    const { clocks, router } = this.parts
+    const { clocks, engine } = this.parts
     const lockedBy = this.runner.leaseReads.run(() => {
-      const lock = router.readNow(stored)?.view.get("lock", stored)
+      // The answer is only a hint, so it needs no lease.
+      const lock = engine.latest.get("lock", stored)
       return lock && locksIn(decodeStoredLock(lock)).map(({ startTs }) => startTs)
     }, false)
     if (lockedBy === undefined && !this.runner.lockWaits.isFree(stored)) {
@@ -191,7 +200,7 @@ export class TurnCalls {
     }
     const holders = lockedBy ?? []
     const wait = { key: stored, userKey: user, startTs: 0n, holders, isTurn: true, resourceGroupTag: EMPTY }
-    const waitMs = Math.min(TURN_MS_MAX, read.endsMs - clocks.monotonicMs())
+    const waitMs = Math.min(TURN_MS_MAX, stallMsOf(read), read.endsMs - clocks.monotonicMs())
     this.runner.lockWaits.add(turn.queue.regionId, wait, waitMs, {
       released: () => (turn.queue.turn === turn ? this.withTimestamp(read, turn) : this.enqueue(read)),
       expired: withoutTurn,
