@@ -8,6 +8,7 @@ import { verifyRows, WriteBatch } from "@reefkv/engine"
 import { failureReason, runScoped } from "@reefkv/engine/testing"
 import Database from "better-sqlite3"
 import { Effect } from "effect"
+import { changeRows } from "../../src/testingBlocks.ts"
 import { TreeTable } from "../../src/trees/TreeTable.ts"
 import {
   allKeys,
@@ -175,6 +176,24 @@ test(
       expect((yield* engine.snapshot).get("write", keyOf(1))).toBeDefined()
       yield* Effect.andThen(putRows(engine, "write", 1, 2, "later"), engine.flush)
       expect(() => snapshot.get("write", keyOf(1))).toThrow("a failed read has ended the snapshot")
+    })
+  })
+)
+
+test(
+  "after SQLite has ended the transaction of `latest`, a commit of the worker does not look like damage",
+  run(function* (directory) {
+    yield* fill(directory)
+    yield* withEngine(directory, function* (engine) {
+      using _ = spyOn(TreeTable.prototype, "read").mockImplementationOnce(function () {
+        this.db.exec("ROLLBACK")
+        throw sqliteError("SQLITE_IOERR_READ")
+      })
+      expect(() => engine.latest.get("write", keyOf(1))).toThrow("SQLITE_IOERR_READ")
+      yield* putRows(engine, "write", 2, 3, "later")
+      // The worker commits a part of a flush before the engine hears of it.
+      changeRows(dataPath(directory), [{ type: "put", cf: "write", key: keyOf(2), value: Buffer.from("later-2-") }])
+      expect(lostRows(engine, "write", 1_200)).toEqual([])
     })
   })
 )
