@@ -131,6 +131,11 @@ export class TreeWriter {
     return { hasMore: this.isCut, found }
   }
 
+  /** Ends a flush. Failures of separate flushes do not add up, because they do not suggest a broken tree. */
+  onFlushed(): void {
+    if (!this.keepsRows) this.failures = 0
+  }
+
   private apply(ops: ReadonlyArray<TreeOp>, budget: number): ReadonlyArray<Finding> {
     this.found = []
     this.budget = budget

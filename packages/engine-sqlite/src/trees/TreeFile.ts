@@ -13,8 +13,8 @@ export class TreeFile {
   readonly table: TreeTable
   /** The bad blocks that writes have met, and turned into damaged ranges. The caller empties the array. */
   readonly found: Array<Finding> = []
+  readonly writer: TreeWriter
   private readonly db: Database
-  private readonly writer: TreeWriter
 
   constructor(db: Database) {
     this.db = db

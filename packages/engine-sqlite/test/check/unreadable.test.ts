@@ -20,7 +20,8 @@ import {
   putRows,
   rangesOf,
   reclaimAll,
-  withEngine
+  withEngine,
+  withSql
 } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
@@ -195,6 +196,23 @@ test(
       changeRows(dataPath(directory), [{ type: "put", cf: "write", key: keyOf(2), value: Buffer.from("later-2-") }])
       expect(lostRows(engine, "write", 1_200)).toEqual([])
     })
+  })
+)
+
+test(
+  "failed reads in separate flushes do not stop the engine from freeing blocks",
+  run(function* (directory) {
+    yield* fill(directory)
+    yield* withEngine(directory, function* (engine) {
+      for (const n of [0, 1]) {
+        using _ = spyOn(TreeTable.prototype, "writeRoots").mockImplementationOnce(() => {
+          throw sqliteError("SQLITE_CORRUPT")
+        })
+        yield* Effect.andThen(putRows(engine, "write", n, n + 1, "second"), engine.flush)
+      }
+      yield* Effect.andThen(write(engine, new WriteBatch().deleteFrom("write", allKeys.start)), engine.flush)
+    })
+    expect(withSql(directory, (db) => db.prepare("SELECT count(*) FROM blocks").pluck().get())).toBe(0)
   })
 )
 
