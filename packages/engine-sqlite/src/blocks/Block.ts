@@ -151,6 +151,7 @@ export class Block {
   readonly id: number
   /** The checksum as a signed number, which needs no allocation. */
   readonly sum: number
+  readonly generation: number
   readonly level: number
   readonly count: number
   readonly prefixStart: number
@@ -159,6 +160,8 @@ export class Block {
   /** For the cache: true if a read has found the block there, and the number of scans that are in it. */
   isUsed = false
   scans = 0
+  /** For the cache: the generation of the roots under which the block was read from the file. */
+  readAt = 0
   private readonly isWide: boolean
 
   /** `bytes` must have been checked. */
@@ -167,6 +170,7 @@ export class Block {
     this.view = view
     this.id = get48(view, ownIdAt)
     this.sum = view.getInt32(0, true)
+    this.generation = get48(view, generationAt)
     this.isWide = bytes[familyAt]! >= wideBit
     this.level = bytes[levelAt]!
     this.count = view.getUint16(countAt, true)

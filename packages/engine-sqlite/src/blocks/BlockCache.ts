@@ -1,6 +1,6 @@
 /**
- * The blocks that reads have verified, for all connections of one thread. It needs no invalidation, not even when the
- * file is replaced: a reader knows the id and the checksum of the block that it wants, and passes over another version.
+ * The blocks that reads have verified, for all connections of one thread. It needs no invalidation: a reader passes over
+ * another version of the block that it wants (`isVersion`).
  *
  * A leaf's id selects four slots. The memory of a slot is reused, because keeping a buffer for each leaf makes garbage
  * collections slow. So a cached leaf is valid only until the next leaf is added, unless a scan is in it (`Block.scans`).
@@ -13,6 +13,14 @@ const overheadBytes = 400
 const innerShare = 1 / 5
 const chunkSlots = 64
 const ways = 4
+
+/**
+ * True if a parent of this generation refers to the block. A row had the block from its generation until it was read, so
+ * a parent from that time can mean no other. The checksum alone is not enough: each flush outdates thousands of cached
+ * blocks, and one in 2^32 keeps its checksum. It only tells apart the blocks of a file that was replaced.
+ */
+const isVersion = (block: Block, sum: number, generation: number): boolean =>
+  block.sum === sum && block.generation <= generation && generation <= block.readAt
 
 export class BlockCache {
   private readonly slotBytes = blockLimits.bytes
@@ -31,19 +39,20 @@ export class BlockCache {
     this.leaves = new Array<Block | undefined>(ways * this.sets).fill(undefined)
   }
 
-  inner(id: number, sum: number): Block | undefined {
+  /** `generation` is that of the parent, or of the roots. */
+  inner(id: number, sum: number, generation: number): Block | undefined {
     const block = this.others.get(id)
-    return block?.sum === sum ? block : undefined
+    return block !== undefined && isVersion(block, sum, generation) ? block : undefined
   }
 
-  leaf(id: number, sum: number): Block | undefined {
+  leaf(id: number, sum: number, generation: number): Block | undefined {
     for (let slot = ways * (id % this.sets), end = slot + ways; slot < end; slot++) {
       const block = this.sums[slot] === sum ? this.leaves[slot] : undefined
-      if (block?.id !== id) continue
+      if (block?.id !== id || !isVersion(block, sum, generation)) continue
       block.isUsed = true
       return block
     }
-    return this.inner(id, sum)
+    return this.inner(id, sum, generation)
   }
 
   /** Adds a copy of the block, or the block itself. The argument stays valid. */
@@ -57,7 +66,9 @@ export class BlockCache {
     const old = this.leaves[slot]
     const bytes = old?.bytes ?? this.allocate()
     bytes.set(block.bytes)
-    this.leaves[slot] = new Block(bytes, old?.view ?? viewOf(bytes))
+    const copy = new Block(bytes, old?.view ?? viewOf(bytes))
+    copy.readAt = block.readAt
+    this.leaves[slot] = copy
     this.sums[slot] = block.sum
   }
 

@@ -177,12 +177,9 @@ export class TreeReader implements FileView {
 
   /** Returns undefined for an empty family. */
   private root(cf: ColumnFamily): Block | undefined {
-    const { view } = this.currentRoots()
-    const at = rootAt(cf)
-    const id = get48(view, at + idAt)
-    if (id === 0) return undefined
+    const roots = this.currentRoots()
     try {
-      return this.cache.inner(id, view.getInt32(at + sumAt, true)) ?? this.load(view, at)
+      return this.storedRoot(roots, cf)
     } catch (cause) {
       throw this.failure(cause, () => findingOfError({ cf, start: noBytes, end: undefined }, cause))
     }
@@ -208,17 +205,26 @@ export class TreeReader implements FileView {
     }
   }
 
+  private storedRoot({ generation, view }: Roots, cf: ColumnFamily): Block | undefined {
+    const at = rootAt(cf)
+    const id = get48(view, at + idAt)
+    if (id === 0) return undefined
+    return this.cache.inner(id, view.getInt32(at + sumAt, true), generation) ?? this.load(view, at)
+  }
+
   private storedChild(parent: Block, row: number): Block | undefined {
-    const { view } = parent
+    const { generation, view } = parent
     const at = parent.tagAt(row)
     const id = get48(view, at + idAt)
     if (id === 0) return undefined
     const sum = view.getInt32(at + sumAt, true)
-    return (parent.level > 1 ? this.cache.inner(id, sum) : this.cache.leaf(id, sum)) ?? this.load(view, at)
+    const cached = parent.level > 1 ? this.cache.inner(id, sum, generation) : this.cache.leaf(id, sum, generation)
+    return cached ?? this.load(view, at)
   }
 
   private load(parent: DataView, at: number): Block {
     const block = readBlock(this.source, parent, at)
+    block.readAt = this.roots?.generation ?? 0
     this.cache.add(block)
     return block
   }
@@ -326,7 +332,7 @@ export class TreeReader implements FileView {
       const id = get48(view, at + idAt)
       rows += get48(view, at + rowsAt)
       if (id === 0 || (view.getUint8(at) & damagedBit) !== 0) continue
-      if (this.cache.leaf(id, view.getInt32(at + sumAt, true)) !== undefined) continue
+      if (this.cache.leaf(id, view.getInt32(at + sumAt, true), parent.generation) !== undefined) continue
       places.push(leaves.length)
       ids.push(id)
     }
@@ -406,11 +412,7 @@ export class TreeReader implements FileView {
     if (bound === undefined) return roots.totals(cf)
     const totals = { keys: 0, bytes: 0 }
     try {
-      const { view } = roots
-      const at = rootAt(cf)
-      const id = get48(view, at + idAt)
-      if (id === 0 || bound.length === 0) return totals
-      let block: Block | undefined = this.cache.inner(id, view.getInt32(at + sumAt, true)) ?? this.load(view, at)
+      let block = bound.length === 0 ? undefined : this.storedRoot(roots, cf)
       while (block !== undefined) {
         const to: number = block.firstOf(bound)
         for (let row = 0; row < to; row++) {

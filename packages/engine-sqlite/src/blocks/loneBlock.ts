@@ -1,6 +1,6 @@
 /** Decodes a block without its parent, for a salvage. Its own checksum shows that it is intact, but not that it is current. */
 import { allFamilies, type ColumnFamily, RowCursor } from "@reefkv/engine"
-import { damagedBit, familyAt, familyTags, generationAt, get48, idAt, rowsAt, sumAt, wideBit } from "./Block.ts"
+import { damagedBit, familyAt, familyTags, get48, idAt, rowsAt, sumAt, wideBit } from "./Block.ts"
 import { intactBlock, type ValueRef, valueRefAt } from "./BlockTable.ts"
 import { setKey, setValue } from "./leafRows.ts"
 import { type Roots, rootAt } from "./Roots.ts"
@@ -44,7 +44,7 @@ export const loneBlock = (bytes: Uint8Array): LoneBlock | undefined => {
   const cf = allFamilies.find((one) => familyTags[one] === (bytes[familyAt]! & ~wideBit))
   const block = cf && intactBlock(bytes)
   if (cf === undefined || block === undefined) return undefined
-  const { count, id, level, sum, view } = block
+  const { count, generation, id, level, sum, view } = block
   const row = new RowCursor()
   const rowAt = (_: unknown, at: number) => {
     setKey(block, at, row)
@@ -56,7 +56,7 @@ export const loneBlock = (bytes: Uint8Array): LoneBlock | undefined => {
     level,
     id,
     sum,
-    generation: get48(view, generationAt),
+    generation,
     rows: () => Array.from({ length: level === 0 ? count : 0 }, rowAt),
     children: () => Array.from({ length: level === 0 ? 0 : count }, childAt)
   }

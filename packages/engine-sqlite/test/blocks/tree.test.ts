@@ -4,6 +4,7 @@ import { afterVersions, engineLimits, LayeredView, MemTable, type WriteOp } from
 import { seedRange } from "../../../../scripts/testSeed.ts"
 import { blockLimits } from "../../src/blocks/Block.ts"
 import { BlockCache } from "../../src/blocks/BlockCache.ts"
+import { loneBlock } from "../../src/blocks/loneBlock.ts"
 import { type TreeOp, TreeWriter } from "../../src/blocks/TreeWriter.ts"
 import { copyStep } from "../../src/blocks/walk.ts"
 import {
@@ -186,6 +187,49 @@ test("a scan reads values with their own rows in batches, and its visitor may re
     return seen.push(text(row.key()) + text(row.readValue!())) < 400
   })
   expect(seen).toEqual(times(400, (i) => name(i) + values[i]!))
+})
+
+test("the cache tells two versions of a leaf apart although their checksums are equal", () => {
+  const [older, cache] = [new Trees("default"), new BlockCache(40_000)]
+  older.write([older.put("k", "old value")])
+  const sumOf = ({ rows }: MapTable) => loneBlock(rows.get(1)!)!.sum
+  const withValue = (bits: number): MapTable => {
+    const trees = new Trees("default", older.table.copy())
+    // The leaf and the root swap their rows at each write.
+    trees.write([trees.put("k", "between")])
+    trees.write([trees.put("k", `new ${text(new Uint8Array(Int32Array.of(bits).buffer))}`)])
+    return trees.table
+  }
+  // A CRC is linear, so Gaussian elimination finds the four bytes that give the old checksum.
+  const base = sumOf(withValue(0))
+  const terms = times(32, (i) => ({ bits: 1 << i, sum: sumOf(withValue(1 << i)) ^ base }))
+  const wanted = { bits: 0, sum: sumOf(older.table) ^ base }
+  for (const [i, pivot] of terms.entries())
+    for (const term of [...terms.slice(i + 1), wanted])
+      if (term.sum & pivot.sum & -pivot.sum)
+        Object.assign(term, { bits: term.bits ^ pivot.bits, sum: term.sum ^ pivot.sum })
+  const newer = withValue(wanted.bits)
+  expect(sumOf(newer)).toBe(sumOf(older.table))
+  for (const table of [older.table, newer, older.table])
+    expect(scanOf(readerOf(table, cache), "default")).toEqual(scanOf(readerOf(table), "default"))
+})
+
+test("a write leaves the blocks below other parents in the cache", () => {
+  Object.assign(blockLimits, { bytes: 300, valueBytes: 40 })
+  const [trees, cache] = [new Trees("default"), new BlockCache(1_000_000)]
+  trees.write(times(1_000, (i) => trees.put(name(i), "value")))
+  const statementsOfGets = (): number => {
+    const table = trees.table.copy()
+    readerOf(table, cache).getMany(
+      "default",
+      times(1_000, (i) => bytes(name(i)))
+    )
+    return table.statements
+  }
+  const [cold, warm] = [statementsOfGets(), statementsOfGets()]
+  trees.write([trees.put(name(0), "other")])
+  expect(warm).toBe(0)
+  expect(statementsOfGets()).toBeLessThan(cold / 4)
 })
 
 test("the largest value is stored", () => {
