@@ -49,6 +49,7 @@ export class Rebuild {
   /** The error of SQLite's check. */
   private damage: EngineError | undefined
   private copy: Copy | undefined
+  private cause: "deletion" | "leaks" = "deletion"
 
   constructor(parts: RebuildParts) {
     this.parts = parts
@@ -56,9 +57,10 @@ export class Rebuild {
 
   /**
    * Schedules a rebuild and pauses flushes. Call it when a write has deleted the last mismatching rows, before that
-   * write's memtable can be flushed.
+   * write's memtable can be flushed, or if an earlier run has left rows without a parent.
    */
-  start(): void {
+  start(cause: Rebuild["cause"] = "deletion"): void {
+    this.cause = cause
     // Do not pause flushes while a step of the reclaimer is waiting for a flush. That would deadlock, because the
     // rebuild waits for that step.
     if (this.isDue || this.parts.reclaimer.awaitsFlush) return
@@ -147,6 +149,12 @@ export class Rebuild {
     return Effect.gen({ self: this }, function* () {
       for (let i = 0; i < copiesPerStep; i++) {
         const { draft } = this.parts.reclaimer
+        // The copy lacks the pages of the damage that it has found. Without a repair under way, a salvage may need them.
+        if (this.cause === "leaks" && !this.parts.mayRetry()) {
+          yield* draft.drop
+          this.stop()
+          break
+        }
         const copied = yield* draft.copy(copy.deleted)
         const result = copied === "unchecked" ? yield* draft.check() : copied
         if (result === "copied" || result === "checking" || result === "checked") continue

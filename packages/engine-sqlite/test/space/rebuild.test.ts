@@ -1,10 +1,11 @@
 /** A page that has lost its block can break SQLite's B-tree. Replacing the damaged regions must still leave a healthy file. */
 import { expect, spyOn, test } from "bun:test"
-import { cpSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { verifyRows, WriteBatch } from "@reefkv/engine"
 import { copyRunningStore, failureReason, runScoped } from "@reefkv/engine/testing"
 import { Effect, Logger } from "effect"
+import { TreeTable } from "../../src/trees/TreeTable.ts"
 import { FileWorker } from "../../src/worker/FileWorker.ts"
 import {
   allKeys,
@@ -15,7 +16,8 @@ import {
   pageBytes,
   putRows,
   reclaimAll,
-  withEngine
+  withEngine,
+  withSql
 } from "../digestFiles.ts"
 import { temporaryDirectory } from "../temporary.ts"
 
@@ -170,6 +172,25 @@ test(
         })
       )
       expect(yield* failureReason(putRows(engine, "write", 0, 1, "refused"))).toBe("corrupt")
+    })
+  })
+)
+
+test(
+  "a rebuild at the start keeps a file in which it finds damage, so that a salvage still has all pages",
+  run(function* (directory) {
+    const snapshots = yield* brokenTree(directory)
+    withSql(directory, (db) => {
+      const table = new TreeTable(db)
+      table.writeRoots(Object.assign(table.roots(), { hasLeaks: true }).toText())
+    })
+    const { ino } = statSync(dataPath(directory))
+    yield* withEngine(directory, function* (engine) {
+      yield* reclaimAll(engine)
+      expect(engine.digests.mismatches()).not.toEqual([])
+      expect([statSync(dataPath(directory)).ino, existsSync(`${dataPath(directory)}.next`)]).toEqual([ino, false])
+      yield* replaceDamaged(engine, snapshots)
+      yield* expectHealthy(engine, snapshots)
     })
   })
 )
