@@ -1,7 +1,8 @@
 /** Who upgrades a directory, who does not, and who waits for it. */
 import { expect, spyOn, test } from "bun:test"
+import { cpSync } from "node:fs"
 import { join } from "node:path"
-import { upgradeDirectory } from "@reefkv/embedded/tools"
+import { openStage, upgradeDirectory } from "@reefkv/embedded/tools"
 import { directoryBytes } from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { engineFactory } from "../../../packages/engine-rocksdb/src/index.ts"
@@ -52,6 +53,14 @@ test("a store on another engine gets its higher format by the same step", async 
   expect(await Effect.runPromise(Effect.scoped(whileLocked))).toContain("has this directory open")
   expect(await ctl("upgrade", directory)).toContain("is upgraded")
   expect(await Bun.file(join(directory, "format")).text()).toBe("4\n")
+})
+
+test("a restore that an earlier release has begun gets files that it can continue", async () => {
+  using files = await unpack(archive)
+  const stage = join(files.directory, "new/.restoring/database")
+  cpSync(join(files.directory, "store"), stage, { recursive: true })
+  await Effect.runPromise(Effect.scoped(openStage(join(files.directory, "new"), () => {})))
+  expect(await ctl("upgrade", stage)).toContain("needs no upgrade")
 })
 
 test("an open outwaits its timeout while another process upgrades the directory", async () => {

@@ -24,7 +24,8 @@ import { EngineError } from "@reefkv/engine"
 import { Effect, type Scope } from "effect"
 import { load } from "../engines/builtIn.ts"
 import { checkDirectory, namesInPart, PARTS, restoredFolder, restoringFolder } from "./engines.ts"
-import { changeFiles } from "./fileErrors.ts"
+import { cannotOpen, changeFiles } from "./fileErrors.ts"
+import { upgradeDirectory } from "./upgrade.ts"
 import { verifyFileCopy } from "./verifyFileCopy.ts"
 
 const lockName = ".restore.lock"
@@ -139,6 +140,10 @@ export const openStage = Effect.fnUntraced(function* (
   if (existsSync(join(directory, restoredFolder))) yield* onFiles(directory, () => finishMoves(directory))
   if (yield* hasDatabase(directory)) return undefined
   yield* onFiles(directory, makeFolders)
+  // An earlier release may have begun this restore. No program has used those files, so even a tool upgrades them.
+  yield* Effect.mapError(upgradeDirectory(path, { onProgress: () => Effect.void }), (cause) =>
+    cannotOpen(path, cause.message, cause)
+  )
   return {
     path,
     // `.restoring` itself stays, so that the directory never looks unused. The rename discards the old contents

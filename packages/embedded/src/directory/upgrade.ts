@@ -104,6 +104,8 @@ export const refuseOutdated = (directory: string): Effect.Effect<void, EngineErr
 export const upgradeDirectory = Effect.fnUntraced(function* (directory: string, options: UpgradeOptions) {
   const outdated = yield* attempt(directory, () => foldersOf(directory).filter(isOutdated))
   if (outdated.length === 0) return false
+  // Check before the locks too, which would keep such a guest from its takeover while the journals are read.
+  yield* refuseEarlierGuests(directory)
   // Only `ctl upgrade` gets here with a mark, so that `ctl convert` can finish or undo what an earlier release has begun.
   for (const folder of outdated) {
     const marker = yield* attempt(folder, () => readMarkerFile(folder))
