@@ -253,11 +253,12 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
       const [directory, to] = ["store", "archive"].map((name) => join(folder.path, name))
       await using owner = await today.open(directory, patient)
       forgetOpenDirectories()
-      await using guest = await (await codeOf(version)).open(directory, { backup: { to }, ...patient })
+      const guest = await (await codeOf(version)).open(directory, { backup: { to }, ...patient })
       for (let visits = 1n; visits <= 20n; visits++) {
         await guest.backupStatus()
         expect([await guest.add(["visits"], 1n), owner.raw.embedded.isOwner()]).toEqual([visits, true])
       }
+      await expect(guest.close()).rejects.toThrow("has opened it without the option backup")
     },
     timeoutMs
   )
