@@ -52,6 +52,8 @@ interface State {
   /** The next key in that family, in hex. */
   key: string
   damage: Damage
+  /** The family and the first key, in hex, of each damaged range that was unreadable. */
+  readonly unreadable: Array<readonly [ColumnFamily, string]>
   /** The rows of the old file, and those that were read back. A lost value counts as a row without bytes. */
   readonly written: Totals
   readonly read: Totals
@@ -137,7 +139,15 @@ export class Conversion {
       db = openEarlierCopy(path, fingerprint)
       const own = db && infoOf(db)
       const [, damage = "none"] = own?.get(resultName)?.split(" ") ?? []
-      const start = { fingerprint, stage: 0, key: "", damage, written: { ...noRows }, read: { ...noRows } }
+      const start = {
+        fingerprint,
+        stage: 0,
+        key: "",
+        damage,
+        unreadable: [],
+        written: { ...noRows },
+        read: { ...noRows }
+      }
       this.state = JSON.parse(own?.get(stateName) ?? JSON.stringify(start))
       this.isFinished = own?.has(resultName) === true
       db ??= this.createCopy(info)
@@ -184,6 +194,7 @@ export class Conversion {
     }
     const difference = differenceOf(state.written, state.read)
     if (difference !== undefined) throw badCopy(this.path, difference)
+    yield* this.confirmUnreadable()
     this.commit()
   }
 
@@ -239,7 +250,8 @@ export class Conversion {
       for (const [key, sum, value] of piece.rows) addRow(state.written, key, sum, value)
       return piece.rows.map(([key, , value]) => ({ type: "put", cf, key, value }))
     }
-    const { cause, end, isValue, start } = piece
+    const { cause, end, isUnreadable, isValue, start } = piece
+    if (isUnreadable === true) state.unreadable.push([cf, start.toHex()])
     // A store cannot start without its own records, and a salvage gets more out of the old file than out of the copy.
     if (this.mustBeIntact || (cf === "raft" && !isValue))
       throw damagedFile(`the upgrade has stopped, because a range of records in the family ${cf} (${cause})`, this.path)
@@ -250,6 +262,18 @@ export class Conversion {
     if (state.damage === "none") state.damage = "values"
     state.written.rows++
     return [{ type: "damagedValue", cf, key: start }]
+  }
+
+  /** A mark is permanent, but a disk can fail for longer than the retries last. So each such range is read once more. */
+  private *confirmUnreadable(): Generator<number> {
+    for (const [cf, hex] of this.state.unreadable) {
+      for (const piece of new VerifiedRows(this.rows, cf, { retries: false }).from(Uint8Array.fromHex(hex))) {
+        if (piece.type === "damage") break
+        if (piece.type === "rows") throw badCopy(this.path, "it lacks rows that the disk could not read for a while")
+        yield piece.ms
+      }
+      yield 0
+    }
   }
 
   private *readBack(blocks: TreeTable, cf: ColumnFamily, from: Uint8Array): Generator<number> {

@@ -12,11 +12,18 @@ import type { Bounds, RowFile, StoredRow } from "./RowFile.ts"
 
 export type Row = readonly [key: Uint8Array, sum: number, value: Uint8Array]
 
+interface Fault {
+  readonly cause: string
+  /** The range has only the key `start`, whose value is corrupt. */
+  readonly isValue?: boolean
+  /** A page could not be read, which may be transient. */
+  readonly isUnreadable?: boolean
+}
+
 export type Piece =
   /** All rows from the end of the previous piece up to `end`. */
   | { readonly type: "rows"; readonly rows: ReadonlyArray<Row>; readonly end: Uint8Array | undefined }
-  /** With `isValue`, the range has only the key `start`, whose value is corrupt. */
-  | ({ readonly type: "damage"; readonly cause: string; readonly isValue: boolean } & Bounds)
+  | ({ readonly type: "damage" } & Fault & Bounds)
   /** The reader has worked without a result. The caller should wait for `ms` before it continues. */
   | { readonly type: "pause"; readonly ms: number }
 
@@ -40,22 +47,17 @@ const hasIntactKey = (row: StoredRow): row is readonly [Uint8Array, number, unkn
 const isBelow = (key: Uint8Array, end: Uint8Array | undefined): boolean =>
   end === undefined || compareBytes(key, end) < 0
 const costOf = ([key, , value]: Row): number => rowBytes + key.length + value.length
-const damage = ({ end, start }: Bounds, cause: string, isValue = false): Piece => ({
-  type: "damage",
-  start,
-  end,
-  cause,
-  isValue
-})
+const damage = ({ end, start }: Bounds, fault: Fault): Piece => ({ type: "damage", start, end, ...fault })
 const breath: Piece = { type: "pause", ms: 0 }
-const corruptKey = "a key is corrupt"
+const corruptKey: Fault = { cause: "a key is corrupt" }
 
 export class VerifiedRows {
   private readonly file: RowFile
   private readonly cf: ColumnFamily
-  private pausesMs = retryPausesMs
+  private pausesMs: ReadonlyArray<number>
 
-  constructor(file: RowFile, cf: ColumnFamily) {
+  constructor(file: RowFile, cf: ColumnFamily, { retries } = { retries: true }) {
+    this.pausesMs = retries ? retryPausesMs : []
     this.file = file
     this.cf = cf
   }
@@ -65,7 +67,7 @@ export class VerifiedRows {
     for (let next: Uint8Array | undefined = start; next !== undefined;) {
       const digest: Bounds & Totals = this.file.digestAt(this.cf, next)
       const rest = { start: next, end: digest.end }
-      if (digest.rows === mismatched) yield* this.mismatch(rest, "found by an earlier check")
+      if (digest.rows === mismatched) yield* this.mismatch(rest, { cause: "found by an earlier check" })
       else if (isCounted(digest)) yield* this.withDigest(digest, rest)
       else yield* this.withoutDigest(rest)
       next = digest.end
@@ -82,7 +84,7 @@ export class VerifiedRows {
       try {
         let cost = 0
         for (const row of this.inOrder(digest)) {
-          if (row === undefined) throw wrongContent(corruptKey)
+          if (row === undefined) throw wrongContent(corruptKey.cause)
           addRow(found, ...row)
           if (found.rows > digest.rows || found.bytes > digest.bytes) break
           if (isHeld && !isBelow(row[0], rest.start)) held.push(row)
@@ -98,12 +100,16 @@ export class VerifiedRows {
       // A failure after the last row concerns the next range, whose first row the scan has tried to read.
       const difference = differenceOf(digest, found)
       if (difference === undefined) return yield* isHeld ? this.pieces(held, rest) : this.withoutDigest(rest)
-      if (!(yield* this.mayRetry(failure, attempt))) return yield* this.mismatch(rest, failure?.message ?? difference)
+      if (yield* this.mayRetry(failure, attempt)) continue
+      return yield* this.mismatch(rest, {
+        cause: failure?.message ?? difference,
+        isUnreadable: isUnreadablePage(failure)
+      })
     }
   }
 
-  private *mismatch(range: Bounds, cause: string): Generator<Piece> {
-    yield damage(range, cause)
+  private *mismatch(range: Bounds, fault: Fault): Generator<Piece> {
+    yield damage(range, fault)
     try {
       yield* this.withoutDigest(range)
     } catch (failure) {
@@ -128,7 +134,7 @@ export class VerifiedRows {
         if (next !== rest.start) attempt = 0
         if (next === undefined || (yield* this.mayRetry(cause, attempt))) continue
         const unreadable: Bounds = { start: next, end: yield* this.readableFrom({ start: next, end }) }
-        yield damage(unreadable, cause.message)
+        yield damage(unreadable, { cause: cause.message, isUnreadable: true })
         next = unreadable.end
         attempt = -1
       }
@@ -162,7 +168,7 @@ export class VerifiedRows {
         last = key
         if (rowSum(key, value) !== sum) {
           yield take(key)
-          yield damage({ start: key, end: successor(key) }, "its checksum does not match", true)
+          yield damage({ start: key, end: successor(key) }, { cause: "its checksum does not match", isValue: true })
           continue
         }
         rows.push(row)
@@ -221,7 +227,7 @@ export class VerifiedRows {
   private *mayRetry(failure: Error | undefined, attempt: number): Generator<Piece, boolean> {
     if (!isUnreadablePage(failure)) return false
     const ms = this.pausesMs[attempt]
-    if (ms === undefined) this.pausesMs = retryPausesMs.slice(0, 1)
+    if (ms === undefined) this.pausesMs = this.pausesMs.slice(0, 1)
     else yield { type: "pause", ms }
     return ms !== undefined
   }

@@ -11,6 +11,7 @@ import { sampleOf } from "../../../../scripts/sample.ts"
 import { conversionLimits } from "../../src/convert/Conversion.ts"
 import { lockForConversion } from "../../src/convert/convert.ts"
 import { addRow, familyTags, noRows } from "../../src/rows/digests.ts"
+import { RowFile } from "../../src/rows/RowFile.ts"
 import { readLimits } from "../../src/rows/verifiedRows.ts"
 import { makeSqliteEngine } from "../../src/store/store.ts"
 
@@ -84,6 +85,14 @@ const converting = (folders: Array<string>, onStep = (_: number): Effect.Effect<
 const convert = (...args: Parameters<typeof converting>) => Effect.runPromise(converting(...args))
 const stopAt = (folder: string, limit: number) =>
   Effect.runPromiseExit(converting([folder], (share) => (share > limit ? Effect.interrupt : Effect.void)))
+
+/** Converts in virtual time, and returns the time that has passed. */
+const convertWithoutWaiting = (...args: Parameters<typeof converting>) =>
+  Effect.gen(function* () {
+    yield* Effect.forkScoped(Effect.forever(TestClock.adjust(100)))
+    yield* converting(...args)
+    return yield* Effect.clockWith((clock) => clock.currentTimeMillis)
+  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
 
 /** Lists the rows whose read fails, as `family number`. All other rows must have their values. */
 const failingRows = (directory: string, expected = valueOf) =>
@@ -191,15 +200,30 @@ test.each([
   const first = bytes.indexOf(`value-${n}-`)
   bytes[pageOf(bytes.indexOf(`value-${n}-`, pageOf(first) + 4096))] = 0
   fs.writeFileSync(fileOf(folder), bytes)
-  const waitedMs = await Effect.gen(function* () {
-    yield* Effect.forkScoped(Effect.forever(TestClock.adjust(100)))
-    yield* converting([folder])
-    return yield* Effect.clockWith((clock) => clock.currentTimeMillis)
-  }).pipe(Effect.scoped, Effect.provide(TestClock.layer()), Effect.runPromise)
-  expect(waitedMs).toBeGreaterThanOrEqual(8_000)
+  expect(await convertWithoutWaiting([folder])).toBeGreaterThanOrEqual(8_000)
   const failing = await failingRows(folder)
   expect(failing).toContain(`write ${n}`)
   expect(listed("write", lowest, highest)).toEqual(expect.arrayContaining(failing))
+})
+
+test.each([
+  ["with", 50],
+  ["without", 0]
+])("rows %s a digest that were unreadable only for a while are not marked", async (_, first) => {
+  const folder = oldFolder()
+  const before = bytesIn(folder)
+  const { ascending } = RowFile.prototype
+  let hasRecovered = false
+  using _disk = spyOn(RowFile.prototype, "ascending").mockImplementation(function (this: RowFile, cf, start) {
+    hasRecovered ||= cf === "raft"
+    if (!hasRecovered && cf === "write" && keyOf(first).equals(start))
+      throw Object.assign(new Error("database disk image is malformed"), { code: "SQLITE_CORRUPT" })
+    return ascending.call(this, cf, start)
+  })
+  await expect(convertWithoutWaiting([folder])).rejects.toThrow("check the disk, and start again")
+  expect(bytesIn(folder)).toEqual(before)
+  await convert([folder])
+  expect(await failingRows(folder)).toEqual([])
 })
 
 test.each([
