@@ -6,6 +6,7 @@ import { openStage, upgradeDirectory } from "@reefkv/embedded/tools"
 import { directoryBytes } from "@reefkv/node/testing"
 import { Effect } from "effect"
 import { engineFactory } from "../../../packages/engine-rocksdb/src/index.ts"
+import { upgradeScheduler, upgradeStore } from "../../../packages/node/src/servers/upgrade.ts"
 import { awaitCluster } from "../../../packages/reefkv/src/cluster/openNode.ts"
 import * as reefkv from "../../../packages/reefkv/src/index.ts"
 import { ctlAt } from "../queueCommands.ts"
@@ -38,6 +39,15 @@ test("a tool changes no byte, and names the command that upgrades", async () => 
   expect(await ctl("upgrade", directory)).toContain("needs no upgrade")
   expect(await ctl("--data", directory, "get", "raw/007")).toContain("value 007")
   expect(await ctl("upgrade", join(files.directory, "absent"))).toContain("is not a data directory")
+})
+
+test("a separate store or scheduler leaves a database inside its directory alone", async () => {
+  using files = await unpack(archive)
+  const directory = join(files.directory, "store")
+  const before = directoryBytes(directory)
+  for (const upgrade of [upgradeScheduler(directory), upgradeStore(directory, () => Effect.void)])
+    await Effect.runPromise(upgrade)
+  expect(directoryBytes(directory)).toEqual(before)
 })
 
 test("a store on another engine gets its higher format by the same step", async () => {

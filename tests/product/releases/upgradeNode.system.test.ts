@@ -3,7 +3,7 @@ import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { connect } from "@reefkv/client"
 import { decodeNodeFlags, startNodeWith } from "@reefkv/node"
-import { freeAddresses } from "@reefkv/node/testing"
+import { directoryBytes, freeAddresses } from "@reefkv/node/testing"
 import { Deferred, Effect, Fiber, Logger } from "effect"
 import { manifestNames, readManifest } from "../kubernetes/manifests.ts"
 import { pairsIn, unpack } from "./archives.ts"
@@ -49,3 +49,13 @@ test("the manifests' probes find it live and not ready, and it continues after a
     })
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])), Effect.runPromise)
 }, 120_000)
+
+test("a start with the wrong API version changes no byte", async () => {
+  using files = await unpack("d6b86d60/nodes-killed")
+  const directory = join(files.directory, "node-1")
+  const before = directoryBytes(directory)
+  const flags = { "node.data-dir": directory, "node.host": freeAddresses(1)[0], "storage.api-version": "v1" }
+  const start = Effect.scoped(Effect.flatMap(decodeNodeFlags(flags), (values) => startNodeWith(values)))
+  await expect(Effect.runPromise(start)).rejects.toThrow("would be misread as V1")
+  expect(directoryBytes(directory)).toEqual(before)
+})

@@ -19,8 +19,8 @@ import { progressPath, type UpgradeProgress } from "./upgradeProgress.ts"
 
 export interface UpgradeOptions {
   readonly onProgress: (progress: UpgradeProgress) => Effect.Effect<void>
-  /** True if `directory` is that of a separate scheduler. */
-  readonly isScheduler?: boolean
+  /** Given by a store or a scheduler. Other folders in its directory are not its own, so they stay as they are. */
+  readonly part?: "store" | "scheduler" | undefined
   /** If true, the upgrade fails instead of changing anything. */
   readonly isTool?: boolean | undefined
 }
@@ -102,7 +102,10 @@ export const refuseOutdated = (directory: string): Effect.Effect<void, EngineErr
  * Fails with "locked" while another process has it open. An interruption takes effect after the current step.
  */
 export const upgradeDirectory = Effect.fnUntraced(function* (directory: string, options: UpgradeOptions) {
-  const outdated = yield* attempt(directory, () => foldersOf(directory).filter(isOutdated))
+  const { part } = options
+  const outdated = yield* attempt(directory, () =>
+    (part === undefined ? foldersOf(directory) : [directory]).filter(isOutdated)
+  )
   if (outdated.length === 0) return false
   // Check before the locks too, which would keep such a guest from its takeover while the journals are read.
   yield* refuseEarlierGuests(directory)
@@ -117,7 +120,7 @@ export const upgradeDirectory = Effect.fnUntraced(function* (directory: string, 
   }
   const withRows = outdated.filter(mayHaveRows).map((path) => ({
     path,
-    mustBeIntact: options.isScheduler === true || basename(path) === "scheduler"
+    mustBeIntact: (part ?? basename(path)) === "scheduler"
   }))
   const { lockForConversion } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/convert"))
   const convert = yield* lockForConversion(withRows)

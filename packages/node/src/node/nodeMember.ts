@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, rmdirSync } from "node:fs"
 import { rename, rm } from "node:fs/promises"
 import { dirname, join } from "node:path"
-import { peekIdent } from "@reefkv/core"
+import { checkApiVersion, peekIdent } from "@reefkv/core"
 import { emptyPeek } from "@reefkv/engine"
 import { GroupError } from "@reefkv/scheduler"
 import type { DashboardOptions } from "@reefkv/server"
@@ -14,7 +14,7 @@ import { ConfigProblems, listen, MemberServer } from "@reefkv/server"
 import { Context, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { loadEngine } from "../servers/engines.ts"
 import { memberProcess, parseClusterId, type SchedulerValues } from "../servers/schedulerProcess.ts"
-import type { StoreValues } from "../servers/storeProcess.ts"
+import { apiVersions, type StoreValues } from "../servers/storeProcess.ts"
 import type { Upgrade } from "../servers/upgrade.ts"
 import { parseAddress } from "../settings/address.ts"
 import { StartError } from "../settings/command.ts"
@@ -67,6 +67,8 @@ export const startNodeMember = Effect.fnUntraced(function* (
   const folder = parts.member.storage.dataDir
   const all = yield* Scope.fork(yield* Effect.scope)
   const ident = yield* inspect(parts.member, parts.store)
+  // The store checks this too, but only after the scheduler's start has upgraded the whole directory.
+  yield* checkApiVersion(ident, apiVersions[parts.store.storage.apiVersion])
   const member = { ...parts.member, storage: { ...parts.member.storage, engine: yield* schedulerEngineOf(parts) } }
   const foundClusterId = ident?.clusterId
   const lostClusterId = yield* parseClusterId(recovery.clusterId)

@@ -20,11 +20,11 @@ import { securityLayer } from "../security/security.ts"
 import { parseAddress } from "../settings/address.ts"
 import { obeyRules } from "../settings/sectionRules.ts"
 import { loadEngine } from "./engines.ts"
-import { upgradeWithLog, upgradingFirst } from "./upgrade.ts"
+import { upgradeStore, upgradingFirst } from "./upgrade.ts"
 
 export type StoreValues = Values<typeof storeKeys>
 
-const apiVersions: Readonly<Record<StoreValues["storage"]["apiVersion"], ApiVersion | undefined>> = {
+export const apiVersions: Readonly<Record<StoreValues["storage"]["apiVersion"], ApiVersion | undefined>> = {
   auto: undefined,
   dual: "DUAL",
   v1: "V1",
@@ -72,7 +72,7 @@ export const storeProcess = (
       const tracer = endpoint === "" ? undefined : yield* makeTracer(endpoint)
       const files = { directory: expandHome(storage.dataDir), cacheBytes: storage.cacheBytes }
       let whyStarting: string | undefined
-      const upgrade = upgradeWithLog(files.directory, ({ message, percent }) =>
+      const upgrade = upgradeStore(files.directory, ({ message, percent }) =>
         Effect.sync(() => {
           whyStarting = percent === 100 ? undefined : message
         })

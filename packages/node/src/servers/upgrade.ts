@@ -8,14 +8,15 @@ export type Upgrade = Effect.Effect<void, EngineError>
 
 const log = ({ isDue, message }: UpgradeProgress) => (isDue ? Effect.logInfo(message) : Effect.void)
 
-export const upgradeWithLog = (
-  directory: string,
-  onStep: (progress: UpgradeProgress) => Effect.Effect<void>
-): Upgrade =>
-  Effect.asVoid(upgradeDirectory(directory, { onProgress: (step) => Effect.andThen(onStep(step), log(step)) }))
+type OnStep = (progress: UpgradeProgress) => Effect.Effect<void>
+
+export const upgradeWithLog = (directory: string, onStep: OnStep, part?: "store" | "scheduler"): Upgrade =>
+  Effect.asVoid(upgradeDirectory(directory, { part, onProgress: (step) => Effect.andThen(onStep(step), log(step)) }))
+
+export const upgradeStore = (directory: string, onStep: OnStep): Upgrade => upgradeWithLog(directory, onStep, "store")
 
 export const upgradeScheduler = (directory: string): Upgrade =>
-  Effect.asVoid(upgradeDirectory(directory, { isScheduler: true, onProgress: log }))
+  upgradeWithLog(directory, () => Effect.void, "scheduler")
 
 /**
  * Makes the engine run `upgrade` just before it opens its files. A server has made its checks by then, with `peek`, so a

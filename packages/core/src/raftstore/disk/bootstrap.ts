@@ -107,12 +107,7 @@ export const checkIdent = Effect.fnUntraced(function* (
         "the data directory holds data that no store wrote, such as a scheduler's: give the store a directory of its own"
     })
   }
-  if (known !== undefined && known.apiVersion !== apiVersion) {
-    return yield* new BootstrapError({
-      reason: "otherApiVersion",
-      message: `the data directory was written with API version ${known.apiVersion} and would be misread as ${apiVersion}: set the version back, or give the store an empty directory`
-    })
-  }
+  yield* checkApiVersion(known, apiVersion)
   const clusterId = yield* retryUnavailable(scheduler.clusterId)
   if (known !== undefined && known.clusterId !== clusterId) {
     return yield* new BootstrapError({
@@ -122,6 +117,16 @@ export const checkIdent = Effect.fnUntraced(function* (
   }
   return clusterId
 })
+
+/** Fails if the directory has a store of another API version than the given one. */
+export const checkApiVersion = (
+  known: StoreIdent | undefined,
+  given: ApiVersion | undefined
+): Effect.Effect<void, BootstrapError> => {
+  if (known === undefined || given === undefined || known.apiVersion === given) return Effect.void
+  const message = `the data directory was written with API version ${known.apiVersion} and would be misread as ${given}: set the version back, or give the store an empty directory`
+  return Effect.fail(new BootstrapError({ reason: "otherApiVersion", message }))
+}
 
 /** Step 1. Fails if another program, another cluster's store or a store of another API version wrote the data directory. */
 export const identify = Effect.fnUntraced(function* (
