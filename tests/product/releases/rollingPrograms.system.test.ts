@@ -69,12 +69,13 @@ describe.skipIf(!hasCommit(previousRelease.commit))(`from ${previousRelease.vers
       // The oldest process is the owner. The first process of today is stopped before the last of the release.
       for (const checkout of [today, previous, today, today]) {
         await Promise.all(running.map(writesGoOn))
-        await stop(running.shift())
         running.push(await writers.start(checkout, "shared"))
+        await stop(running.shift())
       }
       await Promise.all(running.map(writesGoOn))
       for (const writer of running) await stop(writer)
       expect(printed("event", writers.all[2])).not.toContain("upgrade-progress")
+      expect(printed("event", ...writers.all.slice(4))).toContain("upgrade-progress")
       expect(printed("failed", ...writers.all)).toEqual([])
       await using db = await reefkv.open(join(writers.folder, "shared"))
       await expectExactly(db, printed("wrote", ...writers.all))
