@@ -5,7 +5,7 @@ import { blockLimits } from "../../src/blocks/Block.ts"
 import type { Finding } from "../../src/blocks/BlockTable.ts"
 import { loneBlock } from "../../src/blocks/loneBlock.ts"
 import { Roots } from "../../src/blocks/Roots.ts"
-import { TreeWriter } from "../../src/blocks/TreeWriter.ts"
+import { type TreeOp, TreeWriter } from "../../src/blocks/TreeWriter.ts"
 import { copyStep, damagedRanges } from "../../src/blocks/walk.ts"
 import { bytes, findingsIn, MapTable, none, readerOf, scanOf, Trees, text, times } from "./trees.ts"
 
@@ -171,6 +171,22 @@ test("a scan does not reach damage that a memtable has deleted", () => {
   const view = new LayeredView(() => memtables.toReversed(), readerOf(trees.table))
   expect(scanOf(view, cf)).toEqual(trees.between())
   expect(scanOf(view, cf, { reverse: true })).toEqual(trees.between().reverse())
+})
+
+test("a count fails at a damaged range, and stops at a lost value", () => {
+  const countWith = (damage: TreeOp) => {
+    const trees = new Trees("write")
+    trees.write([...names.map((key) => trees.put(key + "\xff".repeat(8), "P")), damage])
+    const options = { start: none, end: none, ts: new Uint8Array(8), countMax: 1e9, rowsMax: 1e9 }
+    return new LayeredView(() => [], readerOf(trees.table)).countLive(options)
+  }
+  expect(
+    errorOf(() => countWith({ type: "damagedRange", cf: "write", start: bytes("k150"), end: bytes("k160") }))
+  ).toMatchObject({ reason: "corrupt", cf: "write" })
+  expect(countWith({ type: "damagedValue", cf: "write", key: bytes(`k150${"\xff".repeat(8)}`) })).toMatchObject({
+    count: 50,
+    rest: bytes("k150")
+  })
 })
 
 test("every changed digit of the roots is noticed", () => {

@@ -232,6 +232,22 @@ test("a write leaves the blocks below other parents in the cache", () => {
   expect(statementsOfGets()).toBeLessThan(cold / 4)
 })
 
+test("a cached leaf keeps its slot during a scan, whose visitor reads other leaves and newer versions", () => {
+  const [trees, cache] = [new Trees("default"), new BlockCache(0)]
+  const fill = (letter: string) => trees.write(times(400, (i) => trees.put(name(i), letter.repeat(90))))
+  fill("a")
+  const [older, rows] = [readerOf(trees.table.copy(), cache), trees.between()]
+  fill("b")
+  const newer = readerOf(trees.table, cache)
+  older.get("default", bytes(name(0)))
+  const seen: Rows = []
+  older.cursor("default", { start: none, end: none, limit: 20 }, (row) => {
+    newer.get("default", bytes(name(seen.length * 20)))
+    return seen.push([text(row.key()), text(row.value())]) < 20
+  })
+  expect(seen).toEqual(rows.slice(0, 20))
+})
+
 test("the largest value is stored", () => {
   const table = new MapTable()
   const [key, value] = [bytes("k"), new Uint8Array(engineLimits.valueBytesMax).fill(7)]

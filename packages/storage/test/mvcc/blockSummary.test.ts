@@ -188,6 +188,21 @@ test("a count lets the engine count, and the next count only corrects the result
   expect(count(4_000).found).toBe(4_000)
 })
 
+test("the engine's count does not pass a lock that follows more locks than a scan loads at first", () => {
+  const region = filled(1_200)
+  region.hasCountingEngine = true
+  const deletion = (i: number, startTs: bigint): WriteCommand => {
+    const lock = { type: "delete", primary: bytes("p"), startTs, ttlMs: 1, shortValue: undefined } as const
+    const value = encodeLock({ ...lock, forUpdateTs: 0n, txnSize: 0n, minCommitTs: 0n })
+    return { type: "put", cf: "lock", key: keyOf(i), value }
+  }
+  region.apply([...times(1_100, (i) => deletion(i, 2_000n)), deletion(1_150, 20n)]).write()
+  const count = new KeyCount(1e6)
+  const { view, walk } = region.begin({ ...readOf(undefined, 1_000n), committed: [20n] }, { count })
+  while (!walk.over) walk.step(view, 512)
+  expect(count.reply.count).toBe(1_199)
+})
+
 test("a raw key without a timestamp in the write family leaves the blocks alone", () => {
   const region = filled(100)
   region.cost({ count: new KeyCount(1_000) })
