@@ -1,4 +1,5 @@
 /** Who upgrades a directory, who does not, and who waits for it. */
+import { Database } from "bun:sqlite"
 import { expect, spyOn, test } from "bun:test"
 import { cpSync } from "node:fs"
 import { join } from "node:path"
@@ -47,6 +48,18 @@ test("a separate store or scheduler leaves a database inside its directory alone
   const before = directoryBytes(directory)
   for (const upgrade of [upgradeScheduler(directory), upgradeStore(directory, () => Effect.void)])
     await Effect.runPromise(upgrade)
+  expect(directoryBytes(directory)).toEqual(before)
+})
+
+test("a damaged scheduler leaves the whole directory to the earlier release", async () => {
+  using files = await unpack("d6b86d60/embedded-closed")
+  const directory = join(files.directory, "store")
+  {
+    using file = new Database(join(directory, "scheduler/data.db"))
+    file.run("DELETE FROM cf_default WHERE key = (SELECT max(key) FROM cf_default)")
+  }
+  const before = directoryBytes(directory)
+  expect(await ctl("upgrade", directory)).toContain("the upgrade has stopped")
   expect(directoryBytes(directory)).toEqual(before)
 })
 

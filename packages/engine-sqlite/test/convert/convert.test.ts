@@ -265,3 +265,22 @@ test("it does not replace a file that a viewer has open", async () => {
   await expect(convert([folder], () => open)).rejects.toThrow("another program has data.db open")
   viewer.close()
 })
+
+test("it does not replace a file that a viewer has changed meanwhile", async () => {
+  const folder = oldFolder()
+  let changes = 0
+  const edit = Effect.sync(() => changes++ === 0 && change(folder, "INSERT INTO store_info VALUES ('note', 'x')"))
+  await expect(convert([folder], () => edit)).rejects.toThrow("another program has data.db open")
+})
+
+test("the new file has the old one's mode and its need for the journal, and no draft of the old layout", async () => {
+  const folder = oldFolder()
+  change(folder, "INSERT INTO store_info VALUES ('needed_batch', '6')")
+  fs.chmodSync(fileOf(folder), 0o640)
+  fs.copyFileSync(fileOf(folder), `${fileOf(folder)}.next`)
+  await convert([folder])
+  expect([namesIn(folder), fs.statSync(fileOf(folder)).mode & 0o777]).toEqual([["data.db"], 0o640])
+  const db = new Database(fileOf(folder))
+  expect(db.prepare("SELECT value FROM store_info WHERE name = 'needed_batch'").pluck().get()).toBe("6")
+  db.close()
+})

@@ -4,6 +4,7 @@ import { makeWideValues } from "@reefkv/storage"
 import { eraftpb, metapb, raft_serverpb, services, tikvpb } from "@reefkv/wire"
 import { Deferred, Effect, Exit, Queue, Stream } from "effect"
 import { sealedBatchRaft, sealHeaders } from "../../src/store/transport/raftSeal.ts"
+import { sendSnapshotTo } from "../../src/store/transport/sendSnapshot.ts"
 import { makeRelay } from "../support/relay.ts"
 import { bytes, CLUSTER_ID, makeStore, run } from "../support/store.ts"
 import { makeSender } from "../transport/fixtures.ts"
@@ -172,6 +173,19 @@ describe("snapshots", () => {
         expect(yield* Deferred.await(ended)).toBeUndefined()
         expect(router.snapshots.map(({ bytes }) => bytes)).toEqual([40 * 256 * 1024])
         expect(router.snapshots[0]?.head.message?.index).toBe(1)
+      })
+    ))
+
+  test("of a store with wide values are refused until the receiver has saved the switch", () =>
+    run(
+      Effect.gen(function* () {
+        const { port, router, wideValues } = yield* makeStore()
+        const options = { clusterId: CLUSTER_ID, hasWideValues: () => true }
+        const send = sendSnapshotTo(`127.0.0.1:${port}`, messageTo(1), Stream.empty, options)
+        expect((yield* Effect.flip(send)).message).toContain("has not saved the switch")
+        while (!wideValues.isOn()) yield* Effect.sleep(1)
+        yield* send
+        expect(router.snapshots).toHaveLength(1)
       })
     ))
 
