@@ -58,7 +58,7 @@ const expectFairTurns = async (seed: number, callersPerClient: number, offersTur
   expect(seen.runsMax).toBeLessThanOrEqual(4)
   // A fair queue would let each other caller commit once during a call. But a caller that is alone in its client has no
   // queue before it, and keeps winning until the first loser has lost a second time and reserves the range.
-  expect(seen.overtakenMax).toBeLessThanOrEqual((callersPerClient === 1 ? 4 : 2) * clients * callersPerClient)
+  expect(seen.overtakenMax).toBeLessThanOrEqual((callersPerClient === 1 ? 3 : 2) * clients * callersPerClient)
   return seen
 }
 

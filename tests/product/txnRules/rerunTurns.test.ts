@@ -28,15 +28,21 @@ const holdTurn = async (t: Setting) => {
 const expectFreeTurn = async (t: Setting) =>
   expect(await t.msOf(async () => inserting(t, await otherClient(t), "d/last"))).toBe(0)
 
-test("a rerun waits for the rerun of another client, and takes no lock", async () => {
+test.each([undefined, 900])("a rerun waits for another client's, and takes no lock (timeout %p)", async (timeoutMs) => {
   await using t = await withTurns()
   const { holder } = await holdTurn(t)
   await t.pause(10)
-  const waiter = inserting(t, t.client, "d/2")
+  const waiter = inserting(t, t.client, "d/2", { timeoutMs })
   expect(await t.msOf(() => waiter)).toBe(90)
   expect([await waiter, t.locked()]).toEqual([2, []])
   await holder
   await expectFreeTurn(t)
+})
+
+test("a rerun with little time asks for no turn", async () => {
+  await using t = await withTurns()
+  expect(await inserting(t, t.client, "d/1", { timeoutMs: 160 })).toBe(2)
+  expect(t.requests("read").filter(({ takesTurn }) => takesTurn)).toEqual([])
 })
 
 test("a rerun that loses despite its turn reserves the range", async () => {

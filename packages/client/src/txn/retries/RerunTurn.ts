@@ -9,7 +9,7 @@ import { type kvrpcpb, StoreFeature, TURN_MS_MAX } from "@reefkv/wire"
 import { pageLimitOf } from "../../scan/pages.ts"
 import { type Lookup, lookupCommand } from "../reads/Lookup.ts"
 import { plainRead, type TxnReply } from "../requests/commands.ts"
-import { turnWaitMsOf } from "../requests/turnWait.ts"
+import { firstReadEndMs, turnWaitMsOf } from "../requests/turnWait.ts"
 import type { RetryParts } from "./RetryParts.ts"
 
 const nothing = (): void => {}
@@ -56,8 +56,7 @@ export class RerunTurn {
     const { key, parts } = this
     const { pd, runner } = parts.routing
     const sinceMs = runner.nowMs()
-    // Keep most of the time, because a rerun often loses to a first attempt despite its turn, and then needs a lock.
-    const turnWaitMs = turnWaitMsOf(parts.routing, (deadlineMs - sinceMs) / 3)
+    const turnWaitMs = turnWaitMsOf(parts.routing, deadlineMs - sinceMs)
     const onReply = ({ hasTurn, version, waitedMs }: kvrpcpb.ReadResponse): void => {
       if (waitedMs > 0) parts.reruns.busyRanges.add(key, runner.nowMs())
       if (hasTurn) {
@@ -67,7 +66,13 @@ export class RerunTurn {
       }
       done()
     }
-    this.send({ keys: [key], turn: "take", turnWaitMs }, 0n, (sinceMs + deadlineMs) / 2, onReply, done)
+    this.send(
+      { keys: [key], turn: "take", turnWaitMs },
+      0n,
+      firstReadEndMs(sinceMs, deadlineMs, turnWaitMs),
+      onReply,
+      done
+    )
   }
 
   /** Passes the turn on, also if it is granted later. The commit does not, because it writes other keys. May be called twice. */

@@ -56,6 +56,11 @@ const rollbackWaitMsMax = 1_000
 const reservedMsMax = 5_000
 /** A rerun locks or reserves its reads after this many conflicts on them. A single conflict is common, and rarely repeats. */
 const lostReadsMin = 2
+/**
+ * A rerun with less time left asks for no turn. It could not wait for one slow holder, so it would leave the queue for a
+ * lock, and make that holder lose. Then each rerun would pay for both the queue and the lock.
+ */
+const turnLeftMsMin = 4 * TURN_MS_MAX
 
 /** An attempt that has ended in a conflict. OpenTransaction.ts describes the members. */
 export interface LostAttempt extends Run, Loser {
@@ -252,6 +257,7 @@ export class Reruns {
     // The holder of the turn may be waiting for the outer transaction. And a snapshot from the beginning of the turn
     // would lack the writes of inner transactions.
     if (call.nesting.isInner || hasInner) return Effect.void
+    if (call.time.deadlineMs - parts.routing.runner.nowMs() < turnLeftMsMin) return Effect.void
     const key = recorded?.readSet.scansWith(writes.mutations()).find((start) => this.lost.has(`key ${mapKey(start)}`))
     return key !== undefined && RerunTurn.isOffered(parts, key) ? rerunLock.awaitTurn(key) : Effect.void
   }
