@@ -125,6 +125,17 @@ test("updates stay in a queue that takes most of their time", async () => {
   expect([seen.runs, world.sent.length]).toEqual([4, 8])
 })
 
+test("an update that loses despite its turn stays ahead of the queue", async () => {
+  await using world = await start(10)
+  const dbs = await four(world.connect)
+  await world.prepare([world.owner, ...dbs])
+  const updates = dbs.map((db) => db.in(rows).update("hot", increment))
+  await world.clock.pause(5)
+  await world.owner.transaction((tx) => tx.in(rows).update("hot", increment))
+  expect((await Promise.all(updates)).map(({ n }) => n)).toEqual([2, 3, 4, 5])
+  expect([world.count("take"), world.count("prewrite"), world.sent.length]).toEqual([5, 5, 10])
+})
+
 test("with groupCommit, each function runs once too, and a group takes one turn", async () => {
   await using world = await start()
   const grouped = define("grouped", { groupCommit: true })

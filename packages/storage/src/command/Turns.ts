@@ -30,6 +30,8 @@ export interface Waiter {
   /** The end of its wait, on the monotonic clock. */
   readonly endsMs: number
   readonly sinceMs: number
+  /** If the transaction with this start timestamp has the key's turn, the waiter takes it over. */
+  readonly keptTurnTs: bigint
   /** Its wait ends earlier if the queue has not advanced for this long. */
   readonly stallMs: number
   /** The turn is the waiter's, and does not expire before `renew` or `start`. */
@@ -56,7 +58,7 @@ interface Queue {
   turn: Turn | undefined
   waiters: Array<Waiter>
   isPassing: boolean
-  /** When a holder has last ended its turn itself. */
+  /** When the queue was created, or a holder has last ended its turn itself. */
   advancedMs: number
 }
 
@@ -94,7 +96,10 @@ export class Turns {
     const earlier = this.queues.get(name)
     if (earlier !== undefined) this.endIfOverdue(earlier)
     const queue = this.queues.get(name)
-    if (queue === undefined ? !this.makeRoom() : this.waiting >= this.waitingMax) waiter.onNoTurn()
+    if (queue !== undefined && this.of(waiter.keptTurnTs)?.queue === queue) {
+      this.started.delete(waiter.keptTurnTs)
+      this.begin(queue, waiter)
+    } else if (queue === undefined ? !this.makeRoom() : this.waiting >= this.waitingMax) waiter.onNoTurn()
     else if (queue === undefined) {
       // Copy the key, because it is a view into a request that the queue may outlive.
       const created: Queue = {
@@ -104,7 +109,7 @@ export class Turns {
         turn: undefined,
         waiters: [],
         isPassing: false,
-        advancedMs: Number.NEGATIVE_INFINITY
+        advancedMs: this.monotonicMs()
       }
       this.queues.set(name, created)
       this.begin(created, waiter)

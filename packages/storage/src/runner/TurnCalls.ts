@@ -155,6 +155,7 @@ export class TurnCalls {
       connection: read.options?.reservation?.account,
       endsMs: read.endsMs,
       sinceMs: read.sinceMs,
+      keptTurnTs: read.request.keptTurnTs,
       stallMs: stallMsOf(read),
       onTurn: (turn) => this.afterLock(read, turn),
       onNoTurn: () => this.runRead(read, read.request),

@@ -71,6 +71,17 @@ test("reads of one key follow each other in order, and each sees the commit befo
   expect(c.state).toBe("turn")
 })
 
+test("a read takes over the turn of its lost attempt once, and only at that key", async () => {
+  await start()
+  const [a, b, other] = [take(), take(), take({ keys: [bytes("other")] })]
+  const keptTurnTs = BigInt(a.ts)
+  const [wrong, again, late] = [take({ keptTurnTs: BigInt(other.ts) }), take({ keptTurnTs }), take({ keptTurnTs })]
+  await end(a.ts)
+  expect(states(b, wrong, again, late)).toEqual(["waits", "waits", "turn", "waits"])
+  await end(again.ts)
+  expect(b.state).toBe("turn")
+})
+
 test("only a request that names the key ends its turn, and two phases end it with the second", async () => {
   await start()
   const [a, b] = [take(), take()]
@@ -208,6 +219,18 @@ test("after a split or a merge the waiters queue anew, without waiting for the o
   world.router.merge(left.id, right.id)
   await settle()
   expect(states(c, d)).toEqual(["turn", "waits"])
+})
+
+test("after a split, the time in the old queue does not count as a stall", async () => {
+  await start()
+  const reads = Array.from({ length: 14 }, () => take())
+  for (const one of reads.slice(0, 11)) {
+    await end(one.ts)
+    await pass(100)
+  }
+  world.router.split(1, [bytes("z\0\0\0\0\0\0\0\xf8")])
+  await pass(3 * checkEveryMs)
+  expect(states(...reads.slice(12))).toEqual(["turn", "waits"])
 })
 
 test("the waiters are sent to a new leader, and refused after a removal of the region or a stop", async () => {

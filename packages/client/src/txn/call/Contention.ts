@@ -17,6 +17,8 @@ export class Contention {
   readKey: Uint8Array | undefined
   /** The commit timestamp of the last write that a prewrite of the call has conflicted with. */
   winnerCommitTs: bigint | undefined
+  /** The start timestamp of a lost attempt that has kept its turn for the next one (Turn.ts). */
+  keptTurnTs: bigint | undefined
   /** The total time spent waiting for other transactions, and in attempts that ended in a conflict. */
   waitedMs = 0
   /**

@@ -13,6 +13,7 @@ export interface Lookup extends ReadRequest {
   /** Waits for the turn at the first key, or ends it. See turns/Turn.ts. */
   readonly turn?: "take" | "end" | undefined
   readonly turnWaitMs?: number | undefined
+  readonly keptTurnTs?: bigint | undefined
 }
 
 /** Lets the first read of a transaction wait for a turn (turns/Turn.ts). */
@@ -33,7 +34,7 @@ const inV2 = { ...everywhere, context: Context.create({ apiVersion: APIVersion.V
 
 const requestOf = (
   codec: KeyCodec,
-  { keys, page, rowPrefix, turn, turnWaitMs }: Lookup,
+  { keptTurnTs, keys, page, rowPrefix, turn, turnWaitMs }: Lookup,
   at: ReadPoint,
   region: typeof inV1,
   pageLimit?: kvrpcpb.PageLimit
@@ -53,6 +54,7 @@ const requestOf = (
     page: pageLimit,
     takesTurn: turn === "take",
     turnWaitMs: turnWaitMs ?? 0,
+    keptTurnTs: keptTurnTs ?? 0n,
     endsTurn: turn === "end"
   }
 }

@@ -99,7 +99,8 @@ export class Attempts<A, E, R> {
     ended: Exit.Exit<Outcome, E | KvError>
   ): Rest<A, E, R> {
     this.hasWritten = Exit.isSuccess(ended) && ended.value.type === "Committed" && txn.writtenKeyCount > 0
-    txn.turn?.onAttemptEnded({ hasWritten: this.hasWritten })
+    const hasLost = Exit.isSuccess(ended) && ended.value.type === "Conflict"
+    txn.turn?.onAttemptEnded({ hasLost, hasWritten: this.hasWritten })
     if (Exit.isFailure(ended)) return Exit.failCause(ended.cause)
     const outcome = ended.value
     if (outcome.type === "Conflict") return this.runAgain(txn, outcome.error)

@@ -67,15 +67,17 @@ export class Turn implements FirstReadTurn {
     this.key = key
     if (key === undefined || !this.isWanted(key)) return read
     this.hasAsked = true
-    const { deadlineMs, parts } = this.attempt
-    return { ...read, turn: "take", turnWaitMs: turnWaitMsOf(parts.routing, deadlineMs - this.nowMs()) }
+    const { call, deadlineMs, parts } = this.attempt
+    const { keptTurnTs } = call.contention
+    return { ...read, turn: "take", turnWaitMs: turnWaitMsOf(parts.routing, deadlineMs - this.nowMs()), keptTurnTs }
   }
 
   private isWanted(key: Uint8Array): boolean {
     const { busyKeys, routing } = this.attempt.parts
     const isFree = routing.runner.savesRoundTrip(key, StoreFeature.timestamp)
     const isBusy = !busyKeys.isEmpty && busyKeys.has(key, this.nowMs())
-    return (isFree || isBusy) && routing.runner.offers(key, StoreFeature.turns)
+    const isKept = this.attempt.call.contention.keptTurnTs !== undefined
+    return (isFree || isBusy || isKept) && routing.runner.offers(key, StoreFeature.turns)
   }
 
   onReply(_read: Lookup, { hasTurn, version, waitedMs }: kvrpcpb.ReadResponse): void {
@@ -105,13 +107,20 @@ export class Turn implements FirstReadTurn {
     return !this.hasAsked && this.hasLostToOtherClient && parts.routing.runner.offers(key, StoreFeature.turns)
   }
 
-  /** Lets the next update of the key begin. A commit of the key ends the turn in the store. May be called twice. */
-  onAttemptEnded({ hasWritten }: { readonly hasWritten: boolean }): void {
+  /**
+   * Lets the next update of the key begin. A commit of the key ends the turn in the store. May be called twice.
+   *
+   * A loser that runs again at once keeps the turn. Otherwise each of its runs would wait for the whole queue.
+   */
+  onAttemptEnded({ hasLost, hasWritten }: { readonly hasLost: boolean; readonly hasWritten: boolean }): void {
     const { attempt, given, hasEnded, key } = this
     this.hasEnded = true
     if (hasEnded || key === undefined) return
     if (this.hasLostToOtherClient) attempt.parts.busyKeys.add(key, this.nowMs())
-    if (given !== undefined && !(hasWritten && attempt.writes.find(key) !== undefined)) this.giveUp(key, given.startTs)
+    if (given === undefined || (hasWritten && attempt.writes.find(key) !== undefined)) return
+    const keepsTurn = hasLost && this.retriesAtOnce && this.nowMs() < attempt.deadlineMs
+    if (keepsTurn) attempt.call.contention.keptTurnTs = given.startTs
+    else this.giveUp(key, given.startTs)
   }
 
   private get hasLostToOtherClient(): boolean {

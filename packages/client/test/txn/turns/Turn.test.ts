@@ -54,6 +54,17 @@ test.each([
   expect(world.ends).toBe(ends)
 })
 
+test.each([
+  [{}, 7n, 0],
+  [{ hasInner: true }, undefined, 1],
+  [{ deadlineMs: 0 }, undefined, 1]
+])("a loser keeps its turn only if it runs again at once (%j)", (changes, keptTurnTs, ends) => {
+  const { contention, grant, turn, world } = start(changes)
+  grant()
+  turn.onAttemptEnded({ hasLost: true, hasWritten: false })
+  expect([contention.keptTurnTs, world.ends]).toEqual([keptTurnTs, ends])
+})
+
 test("an inner transaction waits for no turn, because its holder may be waiting for the outer one", () => {
   expect(start({ call: { isOwn: true, nesting: { isInner: true } } }).turn).toBeUndefined()
 })
