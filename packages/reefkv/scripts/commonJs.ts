@@ -5,6 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { transform } from "esbuild"
+import { topLevelOf } from "./topLevel.ts"
 
 /** What every runtime has, and jest with jsdom takes away. */
 const globals = `
@@ -14,27 +15,50 @@ exports.TextDecoder = globalThis.TextDecoder ?? util.TextDecoder
 `
 const banner = 'var {TextEncoder,TextDecoder}=require("./globals.cjs");'
 
-const defineExports = `
-module.exports = (target, getters) => {
-  Object.defineProperty(target, "__esModule", { value: true })
-  for (const name in getters) Object.defineProperty(target, name, { get: getters[name], enumerable: true })
-}
-`
-
-/** As bundle.ts writes it. */
+/** As bundle.ts writes them. */
 const namedExport = /^export \{([^}]*)\};$/gm
+const staticImport = /^import (?:\{([^}]*)\} from )?"\.\/([\w-]+)\.js";$/gm
 
-/** Calls `rename` for each `left` or `left as right` of a list of exports. */
-const renamed = (list: string, rename: (left: string, right: string) => string): string =>
-  list.trim().replace(/([\w$]+)(?:\s+as\s+([\w$]+))?/g, (_, left: string, right = left) => rename(left, right))
+/** Whether a plain object, made when the module has run, can stand for its exports. `import()` would take that object for `default`. */
+const hasFixedExports = (source: string): boolean => {
+  const { declarations, exports, statements } = topLevelOf(source)
+  const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
+  return exports
+    .entries()
+    .every(([name, local]) => name !== "default" && declarations.has(local) && !assigned.has(local))
+}
 
-/** esbuild would put 400 bytes of helpers for exports into each chunk. */
-const withSharedHelper = (source: string): string =>
+/** In a cycle, a module would copy the exports of another before they exist. */
+const refuseCycles = (modules: ReadonlyMap<string, string>): void => {
+  const done = new Set<string>()
+  const visit = (name: string, importers: ReadonlyArray<string>): void => {
+    const path = [...importers, name]
+    if (importers.includes(name)) throw new Error(`modules import each other: ${path.join(" → ")}`)
+    if (done.has(name)) return
+    for (const [, , chunk = ""] of modules.get(name)?.matchAll(staticImport) ?? []) visit(chunk, path)
+    done.add(name)
+  }
+  for (const name of modules.keys()) visit(name, [])
+}
+
+/** esbuild would write a getter for each export, and 400 bytes of helpers. */
+const withPlainExports = (source: string): string =>
   source.replace(
     namedExport,
-    (_, list: string) =>
-      `require("./exports.cjs")(exports, {${renamed(list, (local, exported) => `${exported}: () => ${local}`)}});`
+    (_, list: string) => `module.exports = {${list.replace(/([\w$]+)\s+as\s+([\w$]+)/g, "$2: $1")}};`
   )
+
+/** Copies the imports from the `fixed` chunks into variables. esbuild would write `(0,chunk.name)` at each call. */
+const withPlainImports = (source: string, fixed: ReadonlySet<string>): string => {
+  const requires: Array<string> = []
+  const rest = source.replace(staticImport, (all, list: string | undefined, chunk: string) => {
+    if (!fixed.has(chunk)) return all
+    const names = list === undefined ? "" : `var {${list.replace(/\s+as\s+/g, ": ")}} = `
+    requires.push(`${names}require("./${chunk}.cjs");\n`)
+    return ""
+  })
+  return requires.join("") + rest
+}
 
 const importOfChunk = /(from\s*|import\s*\(?\s*)"\.\/([\w-]+)\.js"/g
 
@@ -55,9 +79,14 @@ const readModules = (directory: string, entries: ReadonlyArray<string>): Readonl
 
 /** `entries`: names of modules in the directory, without their ending. Copies them and all that they import. */
 export const writeCommonJs = async (directory: string, entries: ReadonlyArray<string>): Promise<void> => {
-  for (const [name, source] of readModules(directory, entries)) {
-    const linked = source.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
-    const { code } = await transform(entries.includes(name) ? linked : withSharedHelper(linked), {
+  const modules = readModules(directory, entries)
+  refuseCycles(modules)
+  const chunks = [...modules].filter(([name]) => name !== "runtime" && !entries.includes(name))
+  const fixed = new Set(chunks.filter(([, source]) => hasFixedExports(source)).map(([name]) => name))
+  for (const [name, source] of modules) {
+    const plain = withPlainImports(fixed.has(name) ? withPlainExports(source) : source, fixed)
+    const linked = plain.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
+    const { code } = await transform(linked, {
       format: "cjs",
       target: "node26",
       supported: { "dynamic-import": false },
@@ -71,5 +100,4 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
     writeFileSync(join(directory, `${name}.cjs`), code)
   }
   writeFileSync(join(directory, "globals.cjs"), globals)
-  writeFileSync(join(directory, "exports.cjs"), defineExports)
 }
