@@ -1,6 +1,6 @@
 /** The rows in which the trees are stored, and the checks of what is read from them. */
 import { crc32, crc32In } from "@reefkv/base/checksum"
-import type { ColumnFamily } from "@reefkv/engine"
+import { type ColumnFamily, isBytes } from "@reefkv/engine"
 import { isCorruptPage, isUnreadablePage, wrongContent } from "../file/corruption.ts"
 import { Block, type Bound, get48, headBytes, idAt, lengthAt, sumAt, viewOf } from "./Block.ts"
 
@@ -62,7 +62,7 @@ export const sumOfBlock = (view: DataView): number => crc32In(view, 4, view.byte
 
 /** Returns the block if the bytes match their own checksum. That does not show that the block is current. */
 export const intactBlock = (bytes: unknown): Block | undefined => {
-  if (!(bytes instanceof Uint8Array) || bytes.length < headBytes) return undefined
+  if (!isBytes(bytes) || bytes.length < headBytes) return undefined
   const view = viewOf(bytes)
   return sumOfBlock(view) === view.getInt32(0, true) ? new Block(bytes, view) : undefined
 }
@@ -95,7 +95,7 @@ export const valueRefAt = ({ view }: Block, tagAt: number): ValueRef => ({
 })
 
 export const isValueOf = ({ length, sum }: ValueRef, bytes: unknown): bytes is Uint8Array =>
-  bytes instanceof Uint8Array && bytes.length === length && (crc32(bytes) | 0) === sum
+  isBytes(bytes) && bytes.length === length && (crc32(bytes) | 0) === sum
 
 /** Throws `wrongContent`, or SQLite's error. */
 export const readValue = (source: BlockSource, ref: ValueRef): Uint8Array => {
@@ -108,7 +108,7 @@ export const readValue = (source: BlockSource, ref: ValueRef): Uint8Array => {
 export const readJoined = (source: BlockSource, ids: ReadonlyArray<number>, length: number): Uint8Array | undefined => {
   try {
     const joined = source.readMany(ids)
-    return joined instanceof Uint8Array && joined.length === length ? joined : undefined
+    return isBytes(joined) && joined.length === length ? joined : undefined
   } catch (cause) {
     if (isCorruptPage(cause)) return undefined
     throw cause

@@ -114,7 +114,7 @@ export class TreeReader implements FileView {
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
     const value = this.find(cf, key)
-    return value === undefined || value instanceof Uint8Array ? value : this.value(cf, key, value)
+    return isRef(value) ? this.value(cf, key, value) : value
   }
 
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
@@ -456,7 +456,7 @@ interface ExternalValues {
 const endOf = ({ end }: KeyRange): Bound => (end.length === 0 ? undefined : end)
 
 const isRef = (value: Uint8Array | ValueRef | undefined): value is ValueRef =>
-  value !== undefined && !(value instanceof Uint8Array)
+  value !== undefined && !ArrayBuffer.isView(value)
 
 const amountOf = (block: Block, row: number, unit: keyof Totals): number => {
   const at = block.tagAt(row)
