@@ -1,7 +1,7 @@
 /** The trees answer like a sorted map, with blocks so small that a few hundred rows make a deep tree. */
 import { afterEach, expect, test } from "bun:test"
 import { afterVersions, engineLimits, LayeredView, MemTable, type WriteOp } from "@reefkv/engine"
-import { seedRange } from "../../../../scripts/testSeed.ts"
+import { seedOr, seedRange } from "../../../../scripts/testSeed.ts"
 import { blockLimits } from "../../src/blocks/Block.ts"
 import { BlockCache } from "../../src/blocks/BlockCache.ts"
 import { loneBlock } from "../../src/blocks/loneBlock.ts"
@@ -175,7 +175,7 @@ test("a range delete reads no covered leaf, and takes bounded steps", () => {
 
 test("a scan reads values with their own rows in batches, and its visitor may read other leaves", () => {
   const trees = new Trees("default")
-  const random = randomOf(1)
+  const random = randomOf(seedOr(1))
   const values = times(1_500, () => noise(random, 520))
   trees.write(values.map((value, i) => trees.put(name(i), value)))
   const reader = readerOf(trees.table)
