@@ -5,7 +5,7 @@ import type { Bytes } from "../contract/Bytes.ts"
 import { toText } from "../contract/Bytes.ts"
 import type { TxnScanOptions } from "../contract/options.ts"
 import { copiesOfValues, copyOfValue, keyRequest, keysRequest, scan } from "../txn/reads/effectReads.ts"
-import { type Reader, type ReadRequest, ReadResult, type ViewReader } from "../txn/reads/Reader.ts"
+import { isResult, type Reader, type ReadRequest, type ReadResult, type ViewReader } from "../txn/reads/Reader.ts"
 import type { Snapshot } from "../txn/reads/Snapshot.ts"
 import type { AwaitedCalls } from "./AwaitedCalls.ts"
 import type { KvSnapshot, Scan } from "./ByteStore.ts"
@@ -22,10 +22,10 @@ export const readFrom = (reader: Reader, request: ReadRequest): ReadResult | Pro
   let later: PromiseWithResolvers<ReadResult> | undefined
   reader.read(request, (outcome) => {
     if (later === undefined) atOnce = outcome
-    else if (outcome instanceof ReadResult) later.resolve(outcome)
+    else if (isResult(outcome)) later.resolve(outcome)
     else later.reject(outcome)
   })
-  if (atOnce instanceof ReadResult) return atOnce
+  if (atOnce !== undefined && isResult(atOnce)) return atOnce
   if (atOnce !== undefined) throw atOnce
   later = Promise.withResolvers()
   return hold(later.promise)

@@ -116,6 +116,9 @@ export class ReadResult {
   }
 }
 
+/** `instanceof` would miss the result of a reader from another copy of the package. */
+export const isResult = (outcome: ReadResult | Error): outcome is ReadResult => "entries" in outcome
+
 export const nothingRead = new ReadResult(0n, [])
 
 /** The number of values in a complete result. `found` must have the page and the values of the keys. */

@@ -6,6 +6,7 @@ import type { BufferedRead } from "./BufferedRead.ts"
 import {
   type Cancel,
   type Done,
+  isResult,
   keyAt,
   type PageRequest,
   type ReadRequest,
@@ -75,7 +76,7 @@ export class SnapshotReader implements ViewReader {
     let cancelRows: Cancel | undefined
     let onEnded: (() => void) | undefined
     const cancel = this.store.read(buffered?.sent ?? request, (found) => {
-      if (found instanceof ReadResult) {
+      if (isResult(found)) {
         const shown = buffered?.merge(found) ?? found
         recorded?.add({ request: asked, found, shown, buffered: writes?.mark })
         const { page } = request
@@ -100,7 +101,7 @@ export class SnapshotReader implements ViewReader {
     const length = valueCount(request, found) - values.length
     const keys = Array.from({ length }, (_, i) => keyAt(request, found, values.length + i))
     return this.readWith(writes, { keys }, (rows) =>
-      done(rows instanceof ReadResult ? new ReadResult(ts, values.concat(rows.values), page) : rows)
+      done(isResult(rows) ? new ReadResult(ts, values.concat(rows.values), page) : rows)
     )
   }
 }

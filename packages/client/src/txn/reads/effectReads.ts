@@ -7,7 +7,7 @@ import { KvError } from "../../contract/KvError.ts"
 import type { Range } from "../../contract/keys.ts"
 import type { Entry, TxnScanOptions } from "../../contract/options.ts"
 import { Cursor } from "./Cursor.ts"
-import { type Page, type Reader, type ReadRequest, ReadResult } from "./Reader.ts"
+import { isResult, type Page, type Reader, type ReadRequest, type ReadResult } from "./Reader.ts"
 
 type Value = Uint8Array | undefined
 
@@ -25,7 +25,7 @@ export const reading = <A>(reader: Reader, request: () => ReadRequest, use: (res
   Effect.callback<A, KvError>((resume) => {
     try {
       const cancel = reader.read(request(), (outcome) =>
-        resume(outcome instanceof ReadResult ? Effect.succeed(use(outcome)) : failureOf(outcome))
+        resume(isResult(outcome) ? Effect.succeed(use(outcome)) : failureOf(outcome))
       )
       return cancel && Effect.sync(cancel)
     } catch (error) {
@@ -37,9 +37,7 @@ export const get = (reader: Reader, key: Bytes) => reading(reader, () => keyRequ
 
 export const getAsync = (reader: Reader, key: Bytes): Promise<Value> =>
   new Promise((resolve, reject) => {
-    reader.read(keyRequest(key), (outcome) =>
-      outcome instanceof ReadResult ? resolve(copyOfValue(outcome)) : reject(outcome)
-    )
+    reader.read(keyRequest(key), (outcome) => (isResult(outcome) ? resolve(copyOfValue(outcome)) : reject(outcome)))
   })
 
 export const batchGet = (reader: Reader, keys: Iterable<Bytes>) =>
