@@ -1,4 +1,4 @@
-/** Runs the client and the collections of the previous release on a virtual store of today's code. */
+/** Runs the collections of the previous release on a virtual store of today's code. */
 import { join } from "node:path"
 import { checkoutOf, previousRelease } from "../releases/checkout.ts"
 import type { VirtualStore } from "../virtualStore.ts"
@@ -16,11 +16,28 @@ let loading: ReturnType<typeof load> | undefined
 /** Must be awaited before a virtual store is opened. */
 export const loadPrevious = () => (loading ??= load())
 
+const declined = () => undefined
+
+/** Adds the synchronous reads that the previous release tries first. They may always decline. */
+const withOldReads = (reader) => {
+  for (const name of ["frozenView", "unrecordedView", "recordedView"]) {
+    const view = reader[name]?.bind(reader)
+    if (view !== undefined) reader[name] = () => withOldReads(view())
+  }
+  return Object.assign(reader, { getNow: declined, viewNow: declined })
+}
+
 export const previousIn = async ({ clock, store }: VirtualStore) => {
   const { library, makeDatabase } = await loadPrevious()
   const databases: Array<{ close(): Promise<void> }> = []
   const process = (leaseMs: number) => {
-    const db = makeDatabase({ ...store, close: async () => {} }, { leaseMs, onEvent: () => {}, clock })
+    const own = {
+      ...store,
+      snapshot: (options) => withOldReads(store.snapshot(options)),
+      transaction: (body, options) => store.transaction((txn) => body(withOldReads(txn)), options),
+      close: async () => {}
+    }
+    const db = makeDatabase(own, { leaseMs, onEvent: () => {}, clock })
     databases.push(db)
     return db
   }
