@@ -1,6 +1,6 @@
 /** Work that must not grow with the size of a transaction, counted in requests and entries. */
 
-import { describe, expect, spyOn, test } from "bun:test"
+import { describe, expect, mock, spyOn, test } from "bun:test"
 import { errorpb } from "@reefkv/wire"
 import { Effect, Exit, FiberSet, Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -54,10 +54,12 @@ const setUp = Effect.gen(function* () {
     const requests: Array<BatchedRequest> = []
     const scope = yield* Scope.fork(yield* Effect.scope)
     const seen = through(part, (request, send) => requests.push(request) > 0 && passes(request, send))
-    const clients = yield* Scope.provide(clientsOfPart(seen, {}), scope)
+    const readNow = mock(part.stores.readNow)
+    const stores = new Proxy(seen.stores, { get: (all, name) => (name === "readNow" ? readNow : all[name]) })
+    const clients = yield* Scope.provide(clientsOfPart({ ...seen, stores }, {}), scope)
     const count = (name: BatchedRequest["case"]) => requests.filter((request) => request.case === name).length
     const kill = advancing(Scope.close(scope, Exit.void))
-    return { ...clients, kv: makeKv(clients, async () => {}), count, requests, kill }
+    return { ...clients, kv: makeKv(clients, async () => {}), count, readNow, requests, kill }
   })
 })
 type NewClient = Effect.Success<typeof setUp>
@@ -92,14 +94,14 @@ describe("limited scans in a transaction", () => {
   )
 
   test.each([false, true])("do not read deleted entries again, reverse: %p", (reverse) =>
-    inTransaction(600, async (txn, { count }) => {
+    inTransaction(600, async (txn, { count, readNow }) => {
       const order = reverse ? keys(600).reverse() : keys(600)
       for (const key of order.slice(0, 500)) txn.delete(key)
       for (const key of order.slice(500)) {
         expect(await first(txn, reverse)).toEqual([key])
         txn.delete(key)
       }
-      expect(count("scan")).toBeWithin(100, 220)
+      expect(count("scan") + readNow.mock.calls.length).toBeWithin(100, 220)
     })
   )
 
