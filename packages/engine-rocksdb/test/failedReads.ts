@@ -78,7 +78,6 @@ const useFailing = Effect.fnUntraced(function* (round: number) {
   const store = yield* open(failing, round % 8 === 7)
   const { engine, raftLog } = store
   const attempt = (work) => mayFail(round, work)
-  engine.digests?.setBoundaries(() => [(round * 97) % keys].map(keyOf))
   yield* attempt(Effect.sync(() => assert(hasRows(engine.latest, acknowledged.step), "a scan has wrong rows")))
   yield* attempt(Effect.sync(() => assert(hasEntries(raftLog, acknowledged.entry), "the log has wrong entries")))
   yield* attempt(

@@ -58,7 +58,8 @@ describe.each([
         }
       }
       const flags = { "node.data-dir": directory, "node.host": host, "storage.engine": engine }
-      const adopt = () => Effect.runPromise(Effect.flatMap(decodeNodeFlags(flags), adoptEmbedded))
+      const adopt = () =>
+        Effect.runPromise(Effect.flatMap(decodeNodeFlags(flags), (values) => adoptEmbedded(values, Effect.void)))
 
       await countEmbedded()
       await expectRefusals()
