@@ -79,8 +79,12 @@ test.each(["store", "scheduler"])("a leftover log in the folder %s is named, and
   await insert(from, 0)
   const copyAfterFlush = Effect.gen(function* () {
     const engine = yield* makeSqliteEngine({ directory: join(from, folder) })
-    yield* engine.write(new WriteBatch().delete("default", Uint8Array.of(0)), { sync: true })
-    yield* engine.flush
+    // A checkpoint empties a log of one page, so the last flush must change a block.
+    const key = Uint8Array.of(0)
+    for (const batch of [new WriteBatch().put("default", key, key), new WriteBatch().delete("default", key)]) {
+      yield* engine.write(batch, { sync: true })
+      yield* engine.flush
+    }
     copyRunningStore(from, to)
   })
   await Effect.runPromise(Effect.scoped(copyAfterFlush))
