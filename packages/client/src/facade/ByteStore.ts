@@ -93,7 +93,7 @@ export interface CommitLimit {
  * A running transaction on raw bytes, from `db.raw.transaction`. The `tx` of `db.transaction` is a `DatabaseTransaction`
  * instead. Reads see the transaction's own writes. All methods fail after the transaction has ended.
  */
-export interface KvTransaction extends Omit<KvSnapshot, "reader"> {
+export interface KvTransaction extends KvSnapshot {
   /** The isolation with which the transaction runs. */
   readonly isolation?: Isolation
   /**

@@ -25,6 +25,9 @@ export class RawTransaction implements KvTransaction {
     this.awaited = awaited
   }
 
+  get reader(): KvTransaction["reader"] {
+    return this.txn.reader
+  }
   get isolation(): Isolation {
     return this.txn.isolation ?? "snapshot"
   }

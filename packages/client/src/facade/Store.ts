@@ -15,8 +15,6 @@ export interface Store extends ByteStore {
 
 /** The methods of `KvTransaction` can be passed on as functions. The others need their `this`. */
 export interface StoreTransaction extends KvTransaction, TransactionOperations {
-  /** @internal */
-  readonly reader: KvSnapshot["reader"]
   /** The transaction itself. A view of it and a buffer in front of it have this property too. */
   readonly inner: StoreTransaction
   /** `awaited` counts the reads of the scan, if a program makes it. */
