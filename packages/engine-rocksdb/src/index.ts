@@ -2,6 +2,7 @@
 
 export { type Binding, loadBinding } from "./binding.ts"
 export { defaults, type RocksdbOptions } from "./options.ts"
+export { lockRocksdb } from "./peek.ts"
 export { openRocksdbEngine, type RocksdbEngineHandle } from "./RocksdbEngine.ts"
 export { rocksdbRemains } from "./remains.ts"
 export {

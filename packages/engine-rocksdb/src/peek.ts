@@ -23,6 +23,16 @@ import { dataFolder, openDirectory, raftFolder } from "./storeDirectory.ts"
 import { readTombstones } from "./tombstoneRecords.ts"
 import { cutTornRecord } from "./tornManifest.ts"
 
+/** Locks a directory until the scope closes, without reading its rows. A lone scheduler's directory has no Raft log. */
+export const lockRocksdb = Effect.fnUntraced(function* (directory: string) {
+  const binding = yield* loadBinding()
+  const locking = Effect.try({
+    try: () => openDirectory(binding, directory, [dataFolder]),
+    catch: (cause) => toEngineError(cause, "opening the directory", directory)
+  })
+  yield* Effect.acquireRelease(locking, ({ release }) => Effect.sync(release))
+})
+
 export const peekRocksdb = Effect.fnUntraced(function* (
   directory: string
 ): Effect.fn.Return<Peek, EngineError, Scope.Scope> {

@@ -56,11 +56,11 @@ const refuseEarlierGuests = Effect.fnUntraced(function* (directory: string) {
 /** Locks a store on RocksDB or on a custom engine until the scope closes. A custom engine is not loaded for that. */
 const lockOtherEngine = Effect.fnUntraced(function* (folder: string) {
   if ((yield* attempt(folder, () => readMarkerFile(folder))) === "rocksdb") {
-    const { engineFactory } = yield* Effect.mapError(
+    const { lockRocksdb } = yield* Effect.mapError(
       builtIn.rocksdb,
       ({ message }) => new EngineError({ reason: "io", message, path: folder })
     )
-    return void (yield* engineFactory.peek?.(folder) ?? Effect.void)
+    return yield* lockRocksdb(folder)
   }
   const { takeMarkedLock } = yield* Effect.promise(() => import("@reefkv/engine-sqlite/embedded"))
   yield* Effect.acquireRelease(
