@@ -40,6 +40,7 @@ test("a tool changes no byte, and names the command that upgrades", async () => 
   expect(await ctl("upgrade", directory)).toContain("needs no upgrade")
   expect(await ctl("--data", directory, "get", "raw/007")).toContain("value 007")
   expect(await ctl("upgrade", join(files.directory, "absent"))).toContain("is not a data directory")
+  expect(await ctl("upgrade", join(directory, "store/data.db"))).toContain("is not a data directory")
 })
 
 test("a separate store or scheduler leaves a database inside its directory alone", async () => {

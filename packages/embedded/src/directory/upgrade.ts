@@ -14,7 +14,7 @@ import { Clock, Effect, Result } from "effect"
 import { builtIn } from "../engines/builtIn.ts"
 import { guestIds, isOfEarlierRelease } from "./guestFiles.ts"
 import { isOutdated, mayHaveRows } from "./isOutdated.ts"
-import { partFolders } from "./partFolders.ts"
+import { isFolder, partFolders } from "./partFolders.ts"
 import { progressPath, type UpgradeProgress } from "./upgradeProgress.ts"
 
 export interface UpgradeOptions {
@@ -36,7 +36,7 @@ const attempt = <A>(path: string, read: () => A): Effect.Effect<A, EngineError> 
 
 /** The folders of a node or an embedded database, with the first store first. For a store or a scheduler, its directory. */
 export const foldersOf = (directory: string): ReadonlyArray<string> => {
-  const names = existsSync(directory) && !existsSync(join(directory, "data.db")) ? partFolders(directory) : []
+  const names = isFolder(directory) && !existsSync(join(directory, "data.db")) ? partFolders(directory) : []
   // 0.14 checks the first store before it writes anywhere, so it leaves a half upgraded directory unchanged.
   const ordered = [...names.filter((name) => name === "store"), ...names.filter((name) => name !== "store")]
   return names.length === 0 ? [directory] : ordered.map((name) => join(directory, name))
