@@ -58,7 +58,7 @@ import {
   valueRefAt
 } from "./BlockTable.ts"
 import { LiveCounter } from "./countLive.ts"
-import { setKey, setValue } from "./leafRows.ts"
+import { setCutPut, setKey, setValue } from "./leafRows.ts"
 import { Roots, rootAt } from "./Roots.ts"
 
 /** A scan adds its first leaves to the cache. It reads further ones several at a time, and does not add them. */
@@ -80,6 +80,7 @@ interface Scan {
   readonly cf: ColumnFamily
   readonly step: 1 | -1
   readonly keyOnly: boolean
+  readonly mayCutPuts: boolean
   readonly row: RowCursor
   readonly visit: VisitCursor
   /** The expected number of further rows. */
@@ -145,12 +146,12 @@ export class TreeReader implements FileView {
   }
 
   cursor(cf: ColumnFamily, options: ScanOptions, visit: VisitCursor): void {
-    const { keyOnly = false, limit, reverse, start } = options
+    const { keyOnly = false, limit, mayCutPuts = false, reverse, start } = options
     const root = this.root(cf)
     const end = endOf(options)
     if (root === undefined || !isBelow(start, end)) return
     const step = reverse === true ? -1 : 1
-    const scan: Scan = { cf, step, keyOnly, row: new RowCursor(), visit, left: limit, leaves: 0, values: 2 }
+    const scan: Scan = { cf, step, keyOnly, mayCutPuts, row: new RowCursor(), visit, left: limit, leaves: 0, values: 2 }
     this.scanChildren(root, start, end, scan)
   }
 
@@ -350,7 +351,7 @@ export class TreeReader implements FileView {
   }
 
   private scanLeaf(leaf: Block, start: Uint8Array | undefined, end: Bound, scan: Scan): boolean {
-    const { keyOnly, row, step, visit } = scan
+    const { keyOnly, mayCutPuts, row, step, visit } = scan
     const first = leaf.firstOf(start)
     const last = leaf.from(end) - 1
     let externals: ExternalValues | undefined
@@ -360,7 +361,7 @@ export class TreeReader implements FileView {
     try {
       for (let at = step > 0 ? first : last; at >= first && at <= last; at += step) {
         setKey(leaf, at, row)
-        if (keyOnly || setValue(leaf, at, row)) row.readValue = undefined
+        if (keyOnly || setValue(leaf, at, row) || (mayCutPuts && setCutPut(leaf, at, row))) row.readValue = undefined
         else {
           externals ??= this.externalValues(leaf, step > 0 ? last : first, scan)
           externals.at = at

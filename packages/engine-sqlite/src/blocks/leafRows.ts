@@ -1,6 +1,17 @@
 /** Copies keys and values out of a leaf, into slabs that are never overwritten. So no result points into the cache. */
 import type { RowCursor } from "@reefkv/engine"
-import { type Block, copy, external, formBits, plain, slackBytes, valueLength, viewOf } from "./Block.ts"
+import {
+  type Block,
+  changeBits,
+  copy,
+  external,
+  formBits,
+  plain,
+  putBit,
+  slackBytes,
+  valueLength,
+  viewOf
+} from "./Block.ts"
 import { unpack } from "./pack.ts"
 
 const slabBytes = 32 * 1024
@@ -37,5 +48,14 @@ export const setValue = (leaf: Block, at: number, row: RowCursor): boolean => {
   row.values = slab
   row.valueStart = slabEnd
   row.valueEnd = slabEnd += length
+  return true
+}
+
+const cutPut = Uint8Array.of("P".charCodeAt(0))
+
+/** See `ScanOptions.mayCutPuts`. Returns false and does nothing unless the tag shows a put. */
+export const setCutPut = (leaf: Block, at: number, row: RowCursor): boolean => {
+  if ((leaf.tag(at) & changeBits) !== putBit) return false
+  row.setValue(cutPut)
   return true
 }

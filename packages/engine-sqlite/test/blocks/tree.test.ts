@@ -254,3 +254,22 @@ test("the largest value is stored", () => {
   new TreeWriter(table).write([{ type: "put", cf: "raft", key, value }])
   expect(Buffer.compare(readerOf(table).get("raft", key)!, value)).toBe(0)
 })
+
+test("a scan that may cut puts reads only the long values of other records, and fails at a lost one", () => {
+  const random = randomOf(seedOr(1))
+  const trees = new Trees("write")
+  const version = (i: number) => name(i) + "\xff".repeat(8)
+  const values = [`P${noise(random, 900)}`, "Pshort", `L${noise(random, 900)}`, `P${noise(random, 900)}`]
+  trees.write(values.map((value, i) => trees.put(version(i), value)))
+  const reader = readerOf(trees.table, new BlockCache(100_000))
+  const valuesOf = (mayCutPuts: boolean) => scanOf(reader, "write", { mayCutPuts }).map(([, value]) => value)
+  expect(valuesOf(false)).toEqual(values)
+  expect(valuesOf(true)).toEqual(["P", "Pshort", values[2], "P"])
+  trees.table.statements = 0
+  expect(scanOf(reader, "write", { mayCutPuts: true, end: bytes(version(2)) })).toHaveLength(2)
+  expect(trees.table.statements).toBe(0)
+  trees.write([{ type: "damagedValue", cf: "write", key: bytes(version(3)) }])
+  expect(() => scanOf(readerOf(trees.table), "write", { mayCutPuts: true })).toThrow(
+    expect.objectContaining({ reason: "corrupt", key: bytes(version(3)) })
+  )
+})

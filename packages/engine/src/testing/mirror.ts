@@ -102,7 +102,7 @@ const collect = (view: ReadView, cf: ColumnFamily, options: ScanOptions): Array<
   const visit: Visit = (key, value) => {
     entries.push([key, value])
   }
-  view.scan(cf, options, visit)
+  view.scan(cf, { ...options, mayCutPuts: false }, visit)
   return entries
 }
 

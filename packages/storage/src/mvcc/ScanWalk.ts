@@ -275,7 +275,10 @@ export class ScanWalk implements Walk {
 
   private readRows(reader: MvccReader, { end, start }: KeyRange, limit: number): RowsRead {
     const read: RowsRead = { ...nothingRead }
-    scanWithCursor(reader.view, "write", { start, end, limit, reverse: this.options.reverse }, (row) => {
+    const { count, keyOnly, reverse } = this.options
+    // A conflict reports the start timestamp in the record.
+    const mayCutPuts = (keyOnly || count !== undefined) && !this.read.onlyNewest
+    scanWithCursor(reader.view, "write", { start, end, limit, reverse, mayCutPuts }, (row) => {
       const isFirst = read.seen++ === 0
       if (!this.hasCurrent || !areOfOneKey(this.current, row)) {
         if (!this.finishKey(reader)) return false

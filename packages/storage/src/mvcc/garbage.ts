@@ -141,8 +141,9 @@ export class GarbageWalk {
       // belongs to the same key.
       const put = new RowCursor()
       let hasPut = false
+      const options = { start: this.start, end: this.end, limit: entries - batch.records, mayCutPuts: true }
       try {
-        scanWithCursor(view, "write", { start: this.start, end: this.end, limit: entries - batch.records }, (row) => {
+        scanWithCursor(view, "write", options, (row) => {
           batch.records++
           if (isVersionedPut(row) && hasRoom() && (hasPut ? !areOfOneKey(put, row) : this.mayForgetKeyAt(row))) {
             this.forgetKey()
@@ -151,10 +152,10 @@ export class GarbageWalk {
             hasPut = true
             return true
           }
-          if (hasPut) this.visit(put.key(), put.value(), batch)
+          if (hasPut) this.visit(put.key(), recordAt(view, put), batch)
           hasPut = false
           const versioned = row.key()
-          next = this.visit(versioned, row.value(), batch) ?? (hasRoom() ? undefined : nextKey(versioned))
+          next = this.visit(versioned, recordAt(view, row), batch) ?? (hasRoom() ? undefined : nextKey(versioned))
           return next === undefined
         })
       } catch (error) {
@@ -266,6 +267,10 @@ export class GarbageWalk {
     writes[0] = { ...first, safePoints }
   }
 }
+
+/** Returns the whole record, also if the scan has cut it. */
+const recordAt = (view: ReadView, row: RowCursor): Uint8Array =>
+  (row.valueEnd - row.valueStart === 1 ? view.get("write", row.key()) : undefined) ?? row.value()
 
 const isVersionedPut = (row: RowCursor): boolean =>
   row.keyEnd - row.keyStart > TIMESTAMP_BYTES && row.valueEnd > row.valueStart && isPutAt(row)
