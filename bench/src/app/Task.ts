@@ -7,6 +7,7 @@ export type Phase =
   | "stream"
   | "sql"
   | "use"
+  | "count"
   | "aged"
   | "clear"
   | "jobs"

@@ -14,6 +14,7 @@ import { choosePorts, type Launcher, type Ports, startServer } from "./servers.t
 import {
   isAboutClear,
   isAboutStream,
+  isAfterWrites,
   isAged,
   isReefkv,
   isSql,
@@ -71,10 +72,13 @@ const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
   if (suite === "hot-row" || suite === "order-entry") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
   if (suite === "jobs") return [{ phases: [suite], rows, size }]
-  const others = rows.filter((row) => !isAboutClear(row) && !isAboutStream(row) && !isAged(row) && !isSql(row))
+  const others = rows.filter(
+    (row) => ![isAboutClear, isAboutStream, isAfterWrites, isAged, isSql].some((is) => is(row))
+  )
   const passes: ReadonlyArray<Pass> = [
     { phases: others.every((row) => loadRows.includes(row)) ? ["load"] : ["load", "use"], rows: others, size },
     { phases: ["load", "sql"], rows: rows.filter(isSql), size },
+    { phases: ["load", "count"], rows: rows.filter(isAfterWrites), size },
     { phases: ["aged"], rows: rows.filter(isAged), size },
     { phases: ["stream"], rows: rows.filter(isAboutStream), size },
     { phases: ["load", "clear"], rows: rows.filter(isAboutClear), size: clearSize }

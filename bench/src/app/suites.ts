@@ -40,14 +40,21 @@ export const isNode = (system: SystemName): boolean => system.startsWith("reefkv
 const reads = [
   "get",
   "get-32",
+  "get-hot",
+  "get-10",
   "get-unique",
+  "get-unique-hot",
   "newest-20",
+  "newest-20-hot",
   "count-first",
   "count",
   "count-index-first",
   "count-index",
+  "count-written",
+  "count-index-written",
   "page-offset",
   "scan-filter",
+  "scan-find",
   "scan-all",
   "sort-20",
   "sum",
@@ -126,6 +133,9 @@ export const isAboutStream = (row: RowName): boolean => row === "stream" || row 
 
 /** And so do these. */
 export const isAged = (row: RowName): boolean => row.startsWith("aged-")
+
+/** These rows get a database of their own, because a store remembers earlier counts. */
+export const isAfterWrites = (row: RowName): boolean => row.endsWith("-written")
 
 /** These rows get a database of their own, because a copy that follows would add to the cost of writes and to the memory. */
 export const isSql = (row: RowName): boolean => row.startsWith("sql")

@@ -8,12 +8,20 @@ import { cityOf, customerOf, draw, idOf, numberOf, orderOf, range, smallTableRow
 import { present, type Shop } from "../shops/Shop.ts"
 import type { RowName } from "../suites.ts"
 import type { Task } from "../Task.ts"
+import { callAll } from "./callAll.ts"
 import { Meter, type Repetition } from "./Meter.ts"
 
 const ordersPerCommit = 2000
 
 /** One order of a hundred has this total or more. */
 const highTotal = 99_000
+
+/** The `-hot` rows repeat this many orders or customers, which fit into every cache. */
+const hotOrders = 1000
+const hotCustomers = 50
+
+/** The `-written` rows follow one insert for this many orders. The inserts of 300,000 orders fit into one memtable. */
+const ordersPerInsert = 30
 
 const bytesOnDisk = (directory: string): number =>
   readdirSync(directory, { recursive: true, encoding: "utf8" }).reduce(
@@ -73,11 +81,29 @@ export const readsOf = (shop: Shop, { size, suite }: Task): Repetitions => {
   const alone = (row: RowName, calls: number, call: (index: number) => unknown) =>
     rows.set(row, { calls, callers: 1, call })
   // Each row draws other orders, so that it does not find those of an earlier row in a cache.
-  const get = (stream: number) => async (i: number) => present(await shop.get(idOf(draw(i, stream) % size))).total
+  const get =
+    (stream: number, among = size) =>
+    async (i: number) =>
+      present(await shop.get(idOf(draw(i, stream) % among))).total
+  const unique =
+    (stream: number, among = size) =>
+    async (i: number) =>
+      present(await shop.getByNumber(numberOf(draw(i, stream) % among))).total
+  const newest =
+    (stream: number, among = size) =>
+    async (i: number) =>
+      present((await shop.newest(customerOf(draw(i, stream) % among, size))).at(-1)).total
   alone("get", gets, get(20))
   rows.set("get-32", { calls: 4500, callers: 32, call: get(21) })
-  alone("get-unique", gets / 2, async (i) => present(await shop.getByNumber(numberOf(draw(i, 22) % size))).total)
-  alone("newest-20", 300, async (i) => present((await shop.newest(customerOf(draw(i, 23) % size, size))).at(-1)).total)
+  alone("get-hot", 2 * gets, get(27, Math.min(size, hotOrders)))
+  alone("get-10", gets / 10, async (i) => {
+    const orders = await shop.getEach(range(10 * i, 10 * i + 10).map((n) => idOf(draw(n, 28) % size)))
+    return orders.reduce((sum, order) => sum + present(order).total, 0)
+  })
+  alone("get-unique", gets / 2, unique(22))
+  alone("get-unique-hot", 2 * gets, unique(29, Math.min(size, hotOrders)))
+  alone("newest-20", 300, newest(23))
+  alone("newest-20-hot", 600, newest(30, Math.min(size, hotCustomers)))
 
   const scans = Math.ceil((isEmbedded ? 90_000 : 30_000) / size)
   alone("count", scans, () => shop.count())
@@ -87,8 +113,9 @@ export const readsOf = (shop: Shop, { size, suite }: Task): Repetitions => {
     return total + present(orders.at(-1)).total
   })
   alone("scan-filter", scans, async () => (await shop.filter(highTotal)).length)
+  const { adminList, find, largest, revenue, revenueByCity } = shop
+  if (find !== undefined) alone("scan-find", scans, async () => (await find(highTotal)).length)
   alone("scan-all", scans, async () => (await shop.filterInProgram(highTotal)).length)
-  const { adminList, largest, revenue, revenueByCity } = shop
   if (largest !== undefined) alone("sort-20", scans, async () => present((await largest()).at(-1)).total)
   if (revenue !== undefined) alone("sum", scans, revenue)
   if (revenueByCity !== undefined) alone("group", scans, async () => present((await revenueByCity())[0]).total)
@@ -195,6 +222,17 @@ export const useOrders = async (task: Task): Promise<void> => {
   reportPeak(meter, "memory-read")
   await measureWrites(meter, shop, task)
   reportPeak(meter, "memory-write")
+  await shop.close()
+}
+
+export const countAfterWrites = async (task: Task): Promise<void> => {
+  const { size } = task
+  const meter = new Meter(task)
+  const shop = await (await importShop(task))()
+  const end = size + Math.ceil(size / ordersPerInsert)
+  await callAll(size, end, 32, (i) => shop.insert(idOf(i), orderOf(i, size)))
+  await meter.row("count-written", () => meter.time("count-written", 1, () => shop.count()))
+  await meter.row("count-index-written", () => meter.time("count-index-written", 1, () => shop.countByStatus("paid")))
   await shop.close()
 }
 

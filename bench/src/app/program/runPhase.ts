@@ -5,7 +5,7 @@ import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
 import { measureJobs } from "./jobRows.ts"
 import { measureOrderEntry } from "./orderEntryRows.ts"
-import { clearOrders, loadOrders, reportBySql, streamOrders, useOrders } from "./orderRows.ts"
+import { clearOrders, countAfterWrites, loadOrders, reportBySql, streamOrders, useOrders } from "./orderRows.ts"
 import { ownDirectory } from "./ownDirectory.ts"
 
 const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
@@ -13,6 +13,7 @@ const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   stream: streamOrders,
   sql: reportBySql,
   use: useOrders,
+  count: countAfterWrites,
   aged: readAged,
   clear: clearOrders,
   jobs: measureJobs,

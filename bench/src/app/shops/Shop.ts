@@ -29,6 +29,8 @@ export interface Shop {
   /** What the store's manual recommends after a load. */
   afterLoad?(): Answer<unknown>
   get(id: string): Answer<Order | undefined>
+  /** Reads the orders one after the other, in one transaction. */
+  getEach(ids: ReadonlyArray<string>): Answer<ReadonlyArray<Order | undefined>>
   getByNumber(number: string): Answer<Order | undefined>
   /** The customer's newest 20 orders, the newest first. */
   newest(customer: string): Answer<ReadonlyArray<Order>>
@@ -40,6 +42,8 @@ export interface Shop {
   countByCity(city: string): Answer<number>
   /** The orders with at least this total, for which there is no index. SQL's `WHERE` or the option `where` selects them. */
   filter(totalMin: number): Answer<ReadonlyArray<Order>>
+  /** The same, with a condition that the store can read: `find`, or `WHERE` again. Older checkouts lack it. */
+  find?(totalMin: number): Answer<ReadonlyArray<Order>>
   /** The same, but the program loops over all orders. */
   filterInProgram(totalMin: number): Answer<ReadonlyArray<Order>>
   /** The 20 orders with the highest totals, without an index. The package of an older checkout lacks this and the next two. */

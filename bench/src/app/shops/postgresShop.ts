@@ -120,6 +120,7 @@ export const postgresShop =
     const db = drizzle(pool)
     const statements = statementsOn(db)
     const transaction = transactionsOn(pool)
+    const filter = (totalMin: number) => statements.filter.execute({ key: totalMin })
     return {
       create: () => pool.query(createSql({ date: "timestamp", json: "jsonb", serial: "serial" }, task.size)),
       load: (rows) =>
@@ -129,6 +130,13 @@ export const postgresShop =
           .execute(),
       afterLoad: () => pool.query("vacuum analyze"),
       get: async (id) => (await statements.byId.execute({ key: id }))[0],
+      getEach: async (ids) => {
+        const found: Array<Order | undefined> = []
+        await transaction(async (tx) => {
+          for (const [at, id] of ids.entries()) found[at] = (await tx.byId.execute({ key: id }))[0]
+        })
+        return found
+      },
       getByNumber: async (number) => (await statements.byNumber.execute({ key: number }))[0],
       newest: (customer) => statements.newest.execute({ key: customer }),
       count: async () => first(await statements.count.execute()).rows,
@@ -138,7 +146,8 @@ export const postgresShop =
         total: first(await statements.count.execute()).rows
       }),
       countByCity: async (city) => first(await statements.countByCity.execute({ key: city })).rows,
-      filter: (totalMin) => statements.filter.execute({ key: totalMin }),
+      filter,
+      find: filter,
       filterInProgram: (totalMin) => filterPages((id) => statements.page.execute({ key: id }), totalMin),
       adminList: async (filters) => ({
         orders: await statements.adminPage(filters),

@@ -67,6 +67,12 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
         stream: (rows) => db.in(orders).load(Iterator.from(rows).map(([id, order]) => [[id], order] as const))
       }),
       get: (id) => db.in(orders).get(id),
+      getEach: (ids) =>
+        db.transaction(async (tx) => {
+          const found: Array<Order | undefined> = []
+          for (const id of ids) found.push(await tx.in(orders).get(id))
+          return found
+        }),
       getByNumber: async (number) => (await db.in(orders).getBy("number", number))?.[1],
       newest: async (customer) => {
         const rows = await db.in(orders).by(byCustomer, [customer], { reverse: true, limit: 20 }).toArray()
@@ -98,6 +104,7 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
         }
       },
       ...("find" in db.in(orders) && {
+        find: (total) => db.in(orders).find({}, { from: { total } }).values(),
         adminList: async ({ customer, status }) => {
           const optional = { customer, status }
           const found = db.in(orders).find({}, { optional, sort: [{ on: "createdAt", reverse: true }], limit: 25 })

@@ -98,6 +98,7 @@ export const sqliteShop =
     const isKept = task.system === "sqlite"
     const statements = statementsOn(db, { isKept })
     const insert = (id: string, order: Order) => statements.insert().run(rowOf(id, order))
+    const filter = (totalMin: number) => statements.filter().all({ key: totalMin })
     const stock = (product: number) => present(statements.stock().get({ key: product })).amount
     return {
       create: () => file.exec(createSql({ date: "integer", json: "text", serial: "integer" }, task.size)),
@@ -111,6 +112,7 @@ export const sqliteShop =
               .values(rows.map(([id, order]) => rowOf(id, order)))
               .run(),
       get: (id) => statements.byId().get({ key: id }),
+      getEach: (ids) => db.transaction(() => ids.map((id) => statements.byId().get({ key: id }))),
       getByNumber: (number) => statements.byNumber().get({ key: number }),
       newest: (customer) => statements.newest().all({ key: customer }),
       count: () => present(statements.count().get()).rows,
@@ -120,7 +122,8 @@ export const sqliteShop =
         total: present(statements.count().get()).rows
       }),
       countByCity: (city) => present(statements.countByCity().get({ key: city })).rows,
-      filter: (totalMin) => statements.filter().all({ key: totalMin }),
+      filter,
+      find: filter,
       filterInProgram: (totalMin) => filterPages((id) => statements.page().all({ key: id }), totalMin),
       adminList: (filters) => ({
         orders: statements.adminPage(filters).all(),
