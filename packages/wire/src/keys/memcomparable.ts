@@ -67,7 +67,8 @@ export function decodedLength(bytes: Uint8Array, start: number, end: number): nu
   let isValid = padBytes > 0 && padBytes <= GROUP_BYTES
   for (let i = 1; isValid && i <= padBytes; i++) isValid = bytes[at - i] === 0
   if (!isValid) return decodeMemcomparable(bytes.subarray(start, end)).length
-  return ((end - start) / ENCODED_GROUP_BYTES) * GROUP_BYTES - padBytes
+  // Without `| 0`, V8 treats the quotient, and all offsets that a scan computes from it, as floating-point numbers.
+  return (((end - start) / ENCODED_GROUP_BYTES) | 0) * GROUP_BYTES - padBytes
 }
 
 /** Decodes the valid memcomparable key at `start`, whose `decodedLength` is `length`, into `out` from `outStart` on. */

@@ -27,6 +27,38 @@ const encodedPairsOf = (reply: ReplyWithPairs): Uint8Array => {
   return writer.list().bytes
 }
 
+/**
+ * Adds the offsets of the reader's next pair. Returns false if it has an error. This is a separate function because V8
+ * optimizes it much sooner than the body of a loop.
+ */
+const addPair = (reader: Reader, keyPrefix: Uint8Array, offsets: Array<number>): boolean => {
+  reader.tag()
+  const end = reader.enter()
+  let keyStart = 0
+  let keyEnd = 0
+  let valueStart = 0
+  let valueEnd = 0
+  while (reader.pos < end) {
+    const tag = reader.tag()
+    if (tag === keyTag) {
+      keyStart = reader.skipBytes()
+      keyEnd = reader.pos
+    } else if (tag === valueTag) {
+      valueStart = reader.skipBytes()
+      valueEnd = reader.pos
+    } else if (tag === errorTag) return false
+    else if (tag === commitTsTag) reader.uint32()
+    else reader.unknown(tag, "kvrpcpb.KvPair", knownFields)
+  }
+  reader.leave(end)
+  for (let i = 0; i < keyPrefix.length; i++, keyStart++) {
+    if (keyStart === keyEnd || reader.buffer[keyStart] !== keyPrefix[i])
+      throw new WireError("malformed-key", "the key is outside the client's keyspace", keyStart, "kvrpcpb.KvPair")
+  }
+  offsets.push(keyStart, keyEnd, valueStart, valueEnd)
+  return true
+}
+
 export class PairPage {
   static readonly empty: PairPage = new PairPage(EMPTY, [], false)
 
@@ -61,33 +93,9 @@ export class PairPage {
     const bytes = viewOf(encoded, 0, encoded.length)
     const reader = new Reader(bytes)
     const offsets: Array<number> = []
-    while (reader.pos < reader.limit) {
-      reader.tag()
-      const end = reader.enter()
-      let keyStart = 0
-      let keyEnd = 0
-      let valueStart = 0
-      let valueEnd = 0
-      while (reader.pos < end) {
-        const tag = reader.tag()
-        if (tag === keyTag) {
-          keyStart = reader.skipBytes()
-          keyEnd = reader.pos
-        } else if (tag === valueTag) {
-          valueStart = reader.skipBytes()
-          valueEnd = reader.pos
-        } else if (tag === errorTag) return new PairPage(bytes, offsets, true)
-        else if (tag === commitTsTag) reader.uint32()
-        else reader.unknown(tag, "kvrpcpb.KvPair", knownFields)
-      }
-      reader.leave(end)
-      for (let i = 0; i < keyPrefix.length; i++, keyStart++) {
-        if (keyStart === keyEnd || bytes[keyStart] !== keyPrefix[i])
-          throw new WireError("malformed-key", "the key is outside the client's keyspace", keyStart, "kvrpcpb.KvPair")
-      }
-      offsets.push(keyStart, keyEnd, valueStart, valueEnd)
-    }
-    return new PairPage(bytes, offsets, false)
+    let isPlain = true
+    while (isPlain && reader.pos < reader.limit) isPlain = addPair(reader, keyPrefix, offsets)
+    return new PairPage(bytes, offsets, !isPlain)
   }
 
   /** Creates a page from copies of the pairs. */
