@@ -70,6 +70,8 @@ const checks = {
       count: 100,
       "aged-count": 200,
       "count-index": 25,
+      "count-written": 104,
+      "count-index-written": 26,
       update: 1,
       clear: 20,
       "count-cleared": 0

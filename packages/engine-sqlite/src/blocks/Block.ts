@@ -94,7 +94,9 @@ export const noBytes = new Uint8Array(0)
 
 export const get48 = (view: DataView, at: number): number => {
   const high = view.getUint16(at + 4, true)
-  return high === 0 ? view.getUint32(at, true) : view.getUint32(at, true) + high * 2 ** 32
+  // The usual result is a signed integer, which V8 hashes and divides faster than an unsigned one.
+  const low = view.getInt32(at, true)
+  return high === 0 && low >= 0 ? low : (low >>> 0) + high * 2 ** 32
 }
 export const set48 = (view: DataView, at: number, value: number): void => {
   view.setUint32(at, value % 2 ** 32, true)

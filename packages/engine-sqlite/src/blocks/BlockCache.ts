@@ -13,6 +13,11 @@ const overheadBytes = 400
 const innerShare = 1 / 5
 const chunkSlots = 64
 const ways = 4
+/**
+ * Copying a leaf costs a fifth of its read, and most leaves of a large store are not read again soon. So a leaf replaces
+ * another only if it has just been refused, or once in this many tries.
+ */
+const triesPerEviction = 8
 
 /**
  * True if a parent of this generation refers to the block. A row had the block from its generation until it was read, so
@@ -26,7 +31,11 @@ export class BlockCache {
   private readonly slotBytes = blockLimits.bytes
   private readonly sets: number
   private readonly leaves: Array<Block | undefined>
-  private readonly sums: Int32Array
+  /** The id of the leaf in each slot, or 0. A search of a set thus touches no other leaf. */
+  private readonly ids: Float64Array
+  /** For each set of slots, the id that it has refused last. */
+  private readonly refused: Float64Array
+  private tries = 0
   private chunk = new Uint8Array(0)
   /** The blocks above the leaves, and leaves that are too long for a slot, oldest first. They keep their own bytes. */
   private readonly others = new Map<number, Block>()
@@ -35,7 +44,8 @@ export class BlockCache {
   constructor(bytesMax: number) {
     this.otherBytesLeft = innerShare * bytesMax
     this.sets = Math.max(1, Math.floor(((1 - innerShare) * bytesMax) / (this.slotBytes + overheadBytes) / ways))
-    this.sums = new Int32Array(ways * this.sets)
+    this.ids = new Float64Array(ways * this.sets)
+    this.refused = new Float64Array(this.sets)
     this.leaves = new Array<Block | undefined>(ways * this.sets).fill(undefined)
   }
 
@@ -47,15 +57,15 @@ export class BlockCache {
 
   leaf(id: number, sum: number, generation: number): Block | undefined {
     for (let slot = ways * (id % this.sets), end = slot + ways; slot < end; slot++) {
-      const block = this.sums[slot] === sum ? this.leaves[slot] : undefined
-      if (block?.id !== id || !isVersion(block, sum, generation)) continue
+      const block = this.ids[slot] === id ? this.leaves[slot] : undefined
+      if (block === undefined || !isVersion(block, sum, generation)) continue
       block.isUsed = true
       return block
     }
     return this.inner(id, sum, generation)
   }
 
-  /** Adds a copy of the block, or the block itself. The argument stays valid. */
+  /** May add a copy of the block, or the block itself. The argument stays valid. */
   add(block: Block): void {
     if (block.level > 0 || block.bytes.length !== this.slotBytes) {
       this.addOther(block)
@@ -69,7 +79,7 @@ export class BlockCache {
     const copy = new Block(bytes, old?.view ?? viewOf(bytes))
     copy.readAt = block.readAt
     this.leaves[slot] = copy
-    this.sums[slot] = block.sum
+    this.ids[slot] = block.id
   }
 
   private addOther(block: Block): void {
@@ -88,13 +98,19 @@ export class BlockCache {
 
   /**
    * Prefers the slot of another version of the leaf, and then an empty one. Passes over leaves that a scan is in, or
-   * that were used since the last call. Returns -1 if no slot is left.
+   * that were used since the last call. Returns -1 if the leaf is refused, or no slot is left.
    */
   private slotFor(id: number): number {
-    const first = ways * (id % this.sets)
+    const set = id % this.sets
+    const first = ways * set
     for (let at = first; at < first + ways; at++) {
-      const old = this.leaves[at]
-      if (old === undefined || (old.id === id && old.scans === 0)) return at
+      const known = this.ids[at]
+      if (known === 0 || (known === id && this.leaves[at]!.scans === 0)) return at
+    }
+    this.tries = (this.tries + 1) % triesPerEviction
+    if (this.tries !== 0 && this.refused[set] !== id) {
+      this.refused[set] = id
+      return -1
     }
     for (let at = first; at < first + ways; at++) {
       const old = this.leaves[at]!

@@ -57,13 +57,15 @@ import {
   valueBatch,
   valueRefAt
 } from "./BlockTable.ts"
-import { LiveCounter } from "./countLive.ts"
+import { LiveCounter, type Place } from "./countLive.ts"
 import { setCutPut, setKey, setValue } from "./leafRows.ts"
 import { Roots, rootAt } from "./Roots.ts"
 
 /** A scan adds its first leaves to the cache. It reads further ones several at a time, and does not add them. */
 const cachedLeavesMax = 4
 const leavesAheadMax = 16
+/** A read of many keys fetches the leaves of this many with one statement. */
+const keysAtOnceMax = 32
 
 export const errorOfFinding = (finding: Finding, path: string): EngineError => {
   const { cause, cf, end = noBytes, isUnreadable, isValue, start } = finding
@@ -114,21 +116,22 @@ export class TreeReader implements FileView {
   }
 
   get(cf: ColumnFamily, key: Uint8Array): Uint8Array | undefined {
-    const value = this.find(cf, key)
+    const value = this.find(this.leafOf(cf, key), key)
     return isRef(value) ? this.value(cf, key, value) : value
   }
 
   getMany(cf: ColumnFamily, keys: ReadonlyArray<Uint8Array>): Array<Uint8Array | undefined> {
-    const found = this.withValues(keys.map((key) => this.find(cf, key)))
-    return found.map((value, i) => (isRef(value) ? this.value(cf, keys[i]!, value) : value))
+    const found: Array<Uint8Array | ValueRef | undefined> = []
+    this.eachLeaf(cf, keys, (leaf, i) => void found.push(this.find(leaf, keys[i]!)))
+    return this.withValues(found).map((value, i) => (isRef(value) ? this.value(cf, keys[i]!, value) : value))
   }
 
   firstRows(cf: "write", starts: ReadonlyArray<Uint8Array>): Array<FileRow | undefined> {
     const { found } = this
-    const rows = new Array<FileRow | undefined>(starts.length).fill(undefined)
+    const rows: Array<FileRow | undefined> = []
     const externals: Array<readonly [index: number, key: Uint8Array, ref: ValueRef]> = []
-    for (let i = 0; i < starts.length; i++) {
-      const leaf = this.leafOf(cf, starts[i]!)
+    this.eachLeaf(cf, starts, (leaf, i) => {
+      rows.push(undefined)
       const at = leaf?.from(starts[i]) ?? 0
       if (leaf === undefined || at === leaf.count) rows[i] = this.scanFirstRow(cf, starts[i]!)
       else {
@@ -137,7 +140,7 @@ export class TreeReader implements FileView {
         else if (found.compareKey(starts[i]!, versionBytes) === 0)
           externals.push([i, found.key(), valueRefAt(leaf, leaf.tagAt(at))])
       }
-    }
+    })
     if (externals.length === 0) return rows
     const values = this.values(externals.map(([, , ref]) => ref))
     for (const [n, [i, key, ref]] of externals.entries())
@@ -156,7 +159,9 @@ export class TreeReader implements FileView {
   }
 
   countLive(options: CountOptions, overlay: Overlay): LiveCount | undefined {
-    return new LiveCounter((parent, row) => this.child("write", parent, row), options, overlay).run(this.root("write"))
+    const child = (parent: Block, row: number) => this.child("write", parent, row)
+    const counter = new LiveCounter({ child, readLeaves: (places) => this.readLeaves(places) }, options, overlay)
+    return counter.run(this.root("write"))
   }
 
   /**
@@ -224,7 +229,10 @@ export class TreeReader implements FileView {
   }
 
   private load(parent: DataView, at: number): Block {
-    const block = readBlock(this.source, parent, at)
+    return this.cached(readBlock(this.source, parent, at))
+  }
+
+  private cached(block: Block): Block {
     block.readAt = this.roots?.generation ?? 0
     this.cache.add(block)
     return block
@@ -261,8 +269,33 @@ export class TreeReader implements FileView {
     return block
   }
 
-  private find(cf: ColumnFamily, key: Uint8Array): Uint8Array | ValueRef | undefined {
-    const leaf = this.leafOf(cf, key)
+  /** Visits the leaf of each key, in their order. The leaf is valid until the visitor returns or reads another. */
+  private eachLeaf(
+    cf: ColumnFamily,
+    keys: ReadonlyArray<Uint8Array>,
+    visit: (leaf: Block | undefined, i: number) => void
+  ): void {
+    if (keys.length === 1) visit(this.leafOf(cf, keys[0]!), 0)
+    if (keys.length <= 1) return
+    const root = this.root(cf)
+    for (let from = 0; from < keys.length; from += keysAtOnceMax) {
+      const places: Array<Place | undefined> = []
+      for (let i = from; i < keys.length && places.length < keysAtOnceMax; i++) {
+        let parent = root
+        while (parent !== undefined && parent.level > 1) parent = this.child(cf, parent, parent.childOf(keys[i]!))
+        places.push(parent && { parent, row: parent.childOf(keys[i]!) })
+      }
+      const leaves = this.readLeaves(places)
+      for (let i = 0; i < places.length; i++) {
+        const place = places[i]
+        const leaf = leaves[i]
+        if (leaf !== undefined && (i === 0 || leaf !== leaves[i - 1])) this.cached(leaf)
+        visit(leaf ?? (place && this.child(cf, place.parent, place.row)), from + i)
+      }
+    }
+  }
+
+  private find(leaf: Block | undefined, key: Uint8Array): Uint8Array | ValueRef | undefined {
     const at = leaf === undefined ? -1 : leaf.search(key)
     if (leaf === undefined || at < 0) return undefined
     return setValue(leaf, at, this.found) ? this.found.value() : valueRefAt(leaf, leaf.tagAt(at))
@@ -324,30 +357,58 @@ export class TreeReader implements FileView {
     return true
   }
 
-  /** Reads up to `count` leaves with one statement. The caller must use `child` for those that are undefined. */
+  /** `readLeaves` for up to `count` leaves, as far as the scan is expected to go. */
   private leavesAhead(parent: Block, first: number, count: number, scan: Scan): Array<Block | undefined> {
-    const { view } = parent
-    const [leaves, places, ids]: [Array<Block | undefined>, Array<number>, Array<number>] = [[], [], []]
-    for (let rows = 0; leaves.length < count && (rows < scan.left || scan.left <= 0); leaves.push(undefined)) {
-      const at = parent.tagAt(first + leaves.length * scan.step)
-      const id = get48(view, at + idAt)
-      rows += get48(view, at + rowsAt)
-      if (id === 0 || (view.getUint8(at) & damagedBit) !== 0) continue
-      if (this.cache.leaf(id, view.getInt32(at + sumAt, true), parent.generation) !== undefined) continue
-      places.push(leaves.length)
-      ids.push(id)
+    const places: Array<Place> = []
+    for (let rows = 0, row = first; places.length < count && (rows < scan.left || scan.left <= 0); row += scan.step) {
+      rows += get48(parent.view, parent.tagAt(row) + rowsAt)
+      places.push({ parent, row })
+    }
+    return this.readLeaves(places)
+  }
+
+  /**
+   * Reads the leaves that are not cached with one statement, and does not add them to the cache. The caller must use
+   * `child` for those that are undefined, which also reports a bad one.
+   */
+  private readLeaves(places: ReadonlyArray<Place | undefined>): Array<Block | undefined> {
+    const ids: Array<number> = []
+    // For each place, the index of its leaf in `ids`, or -1.
+    const indexes: Array<number> = []
+    const leaves: Array<Block | undefined> = []
+    for (const place of places) {
+      const id = place === undefined ? 0 : this.idToRead(place)
+      if (id !== 0 && id !== ids.at(-1)) ids.push(id)
+      indexes.push(id === 0 ? -1 : ids.length - 1)
+      leaves.push(undefined)
     }
     const { bytes } = blockLimits
     try {
       const joined = ids.length > 1 ? readJoined(this.source, ids, ids.length * bytes) : undefined
-      for (let i = 0; joined !== undefined && i < ids.length; i++) {
-        const part = new Uint8Array(joined.buffer, joined.byteOffset + i * bytes, bytes)
-        leaves[places[i]!] = matchingBlock(part, view, parent.tagAt(first + places[i]! * scan.step))
+      if (joined === undefined) return leaves
+      const { buffer, byteOffset } = joined
+      for (let i = 0; i < places.length; i++) {
+        const index = indexes[i]!
+        if (index < 0) continue
+        const { parent, row } = places[i]!
+        const isRepeated = i > 0 && parent === places[i - 1]?.parent && row === places[i - 1]!.row
+        leaves[i] = isRepeated
+          ? leaves[i - 1]
+          : matchingBlock(new Uint8Array(buffer, byteOffset + index * bytes, bytes), parent.view, parent.tagAt(row))
       }
     } catch (cause) {
       throw toEngineError(cause, "reading data.db", this.path)
     }
     return leaves
+  }
+
+  /** Returns 0 if the leaf is cached, or if its range is empty or damaged. */
+  private idToRead({ parent, row }: Place): number {
+    const { generation, view } = parent
+    const at = parent.tagAt(row)
+    const id = get48(view, at + idAt)
+    if (id === 0 || (view.getUint8(at) & damagedBit) !== 0) return 0
+    return this.cache.leaf(id, view.getInt32(at + sumAt, true), generation) === undefined ? id : 0
   }
 
   private scanLeaf(leaf: Block, start: Uint8Array | undefined, end: Bound, scan: Scan): boolean {

@@ -147,6 +147,46 @@ test("a count reads only the edges of its range", () => {
   expect(trees.table.statements).toBeLessThan(12)
 })
 
+test("a count beside a memtable reads the changed leaves in batches, and only the rows of the changed keys", () => {
+  const trees = new Trees("write")
+  const version = (i: number, ts: number) => `${name(i)}${"\xff".repeat(7)}${String.fromCharCode(255 - ts)}`
+  trees.write(times(10_000, (i) => trees.put(version(2 * i, 1), "Pvalue")))
+  // In turn: an insert, an update, a delete and a rollback.
+  const memtable = new MemTable()
+  memtable.write(
+    times(40, (i) => trees.put(version(500 * i + Number(i % 4 === 0), 2), "PPDR"[i % 4]!)) as Array<WriteOp>
+  )
+  memtable.write([trees.delete(version(1_234, 1))] as Array<WriteOp>)
+  const table = trees.table.copy()
+  const view = new LayeredView(() => [memtable.families], readerOf(table))
+  const counted = view.countLive({ start: none, end: none, ts: new Uint8Array(8), countMax: 1e9, rowsMax: 1_500 })
+  expect(counted).toMatchObject({ count: 9_999, rest: undefined })
+  expect(table.statements).toBeLessThan(8)
+})
+
+test("a read of many keys fetches their leaves together, and a full cache admits a leaf at its second read", () => {
+  const trees = new Trees("default")
+  trees.write(times(6_000, (i) => trees.put(name(i), order(i))))
+  const table = trees.table.copy()
+  const reader = readerOf(table)
+  const keys = times(30, (i) => name(199 * i))
+  expect(reader.getMany("default", keys.map(bytes)).map((value) => text(value!))).toEqual(
+    times(30, (i) => order(199 * i))
+  )
+  expect(table.statements).toBeLessThan(8)
+  const cached = readerOf(table, new BlockCache(100_000))
+  cached.getMany(
+    "default",
+    times(600, (i) => bytes(name(10 * i)))
+  )
+  const statementsOfGet = (): number => {
+    const before = table.statements
+    cached.get("default", bytes(name(3_000)))
+    return table.statements - before
+  }
+  expect(times(3, statementsOfGet)).toEqual([1, 1, 0])
+})
+
 test("a load in steps fills its blocks, and blocks merge when their rows are deleted", () => {
   const trees = new Trees("default")
   const rows = times(6_000, (i) => trees.put(name(i), order(i)))
@@ -220,10 +260,8 @@ test("a write leaves the blocks below other parents in the cache", () => {
   trees.write(times(1_000, (i) => trees.put(name(i), "value")))
   const statementsOfGets = (): number => {
     const table = trees.table.copy()
-    readerOf(table, cache).getMany(
-      "default",
-      times(1_000, (i) => bytes(name(i)))
-    )
+    const reader = readerOf(table, cache)
+    for (let i = 0; i < 1_000; i++) reader.get("default", bytes(name(i)))
     return table.statements
   }
   const [cold, warm] = [statementsOfGets(), statementsOfGets()]
