@@ -123,6 +123,13 @@ const rowKeysIn = (page: PairPage, rowPrefix: Uint8Array): Array<Uint8Array> => 
   return keys
 }
 
+/** An optimized `map` would return another kind of array, which makes V8 compile `firstPage` again. */
+const rowKeysOf = (hits: ReadonlyArray<Hit>, rowPrefix: Uint8Array): Array<Uint8Array> => {
+  const keys: Array<Uint8Array> = []
+  for (let i = 0; i < hits.length; i++) keys.push(join(rowPrefix, hits[i]!.packed))
+  return keys
+}
+
 /** The sort key of a row in an index that is not unique, as a cursor holds it. */
 const sortKeyIn = (page: PairPage, i: number, sortKeyStart: number): Uint8Array =>
   viewOf(page.bytes, page.keyStart(i) + sortKeyStart, page.keyEnd(i))
@@ -162,7 +169,7 @@ const firstPage = async (
   const hits = index.isUnique
     ? hitsOf(search, isPoint && packed !== undefined ? [[all.start, packed]] : answer.entries, true)
     : undefined
-  const rowKeys = hits?.map((hit) => join(rowPrefix, hit.packed)) ?? rowKeysIn(answer.page.entries, rowPrefix)
+  const rowKeys = hits === undefined ? rowKeysIn(answer.page.entries, rowPrefix) : rowKeysOf(hits, rowPrefix)
   const shapeBytes = values[keys.length - 1]
   if (shapeBytes === undefined || !equalBytes(shapeBytes, index.shapeBytes)) {
     shapes.indexes.onOtherShape(definition)
