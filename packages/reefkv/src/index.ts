@@ -101,6 +101,8 @@ export {
   type ReferenceReport,
   type RepeatingJob,
   type RepeatOptions,
+  type Replacement,
+  type ReplaceOptions,
   type Restored,
   type RestoreOptions,
   type ReversibleMigration,

@@ -152,6 +152,30 @@ describe.skipIf(!hasCommit(commit))(`beside ${version}`, () => {
   )
 
   test(
+    "a consumer of the release wakes for a replacement, and its successor does not displace one",
+    async () => {
+      await using world = await both()
+      const [values, gate] = [[], Promise.withResolvers<void>()]
+      const replace = (value, delay) => world.jobs.send(value, { id: "x", replace: true, delay })
+      await world.old.send("replaced", { id: "x", delay: "1h" })
+      {
+        await using _ = world.old.consume(async (job) => {
+          if (values.push(job.value) === 1) await gate.promise.then(() => job.again("successor"))
+        })
+        expect(await replace("first", "0s")).toMatchObject({ replaced: true, running: false })
+        await until(() => values.length === 1)
+        expect(await replace("second", "2h")).toMatchObject({ replaced: false, running: true })
+        gate.resolve()
+        await until(async () => (await world.jobs.counts()).running === 0)
+        advanceClock(world.db, "3h")
+        await until(() => values.length === 2)
+      }
+      expect([values, await world.db.in(work(today).messages).count()]).toEqual([["first", "second"], 0])
+    },
+    timeoutMs
+  )
+
+  test(
     "the tokens of a lock grow while the releases take it in turns",
     async () => {
       await using world = await both()

@@ -84,9 +84,10 @@ export interface Message {
   /**
    * Set on a follower: a message that was sent while a job with its id ran, and that waits for the end of that job. The
    * value is the due time that the sender gave. The key's time is later, and only says when to check the job again.
+   * Also set on a replacement that waits for a job; see followers.ts.
    */
   readonly followsAtMs?: number
-  /** Set if `job.again` has sent the message. */
+  /** Set if `job.again` or a `send` with `replace` has sent the message. */
   readonly isSuccessor?: true
   /** Set if the message has a `Locator` row. */
   readonly hasPlace?: true

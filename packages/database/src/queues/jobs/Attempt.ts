@@ -22,7 +22,14 @@ import type { RetryDelay } from "../definitions/retries.ts"
 import { handling } from "../definitions/sentValue.ts"
 import { isUnrecoverable, UnrecoverableError } from "../definitions/UnrecoverableError.ts"
 import { type CallingJob, runAsJob } from "../sending/jobContext.ts"
-import { dueTimeOf, type QueueSender, type SendOptions, sentBy } from "../sending/send.ts"
+import {
+  dueTimeOf,
+  type QueueSender,
+  type Replacement,
+  type ReplaceOptions,
+  type SendOptions,
+  sentBy
+} from "../sending/send.ts"
 import { holderOf, without } from "../stored/QueueRows.ts"
 import { damagedText } from "./DamagedMessages.ts"
 import { type Acknowledge, type Holder, JobLease, type Taken } from "./JobLease.ts"
@@ -68,11 +75,13 @@ export interface Job<Value, Input = unknown> {
    * rejects or is rolled back, and no `done` commits, the attempt fails even if the handler returns.
    */
   postpone(until: Duration | Date, tx?: JobTransaction): Promise<void>
+  /** Like `send` with `replace` and the job's id. */
+  again(value: Input, options: Omit<ReplaceOptions, "id">, tx?: JobTransaction): Promise<Replacement>
   /**
    * Sends the successor of this job: a new message with the same `id`, and by default the same `group`, `priority` and
    * `keepId`. It works from any callback, and resolves with the id. With `tx`, the message is sent only if the
    * transaction commits. A job has one successor at a time, so a further call only returns the id while the first
-   * successor waits. The successor replaces a message that was sent with the job's id while the job ran. It rejects
+   * successor waits. The successor replaces a message that was sent with the job's id and without `replace` while the job ran. It rejects
    * after `timeout`, and after `stop` has returned the message to the queue.
    */
   again(value: Input, options?: Omit<SendOptions, "id">, tx?: JobTransaction): Promise<string>
@@ -294,8 +303,9 @@ export class Attempt<Output> {
           this.postponing.catch(() => {})
           return this.postponing
         },
-        again: (next, options, tx, ...surplus: ReadonlyArray<unknown>) =>
-          handling(origin, () => this.again(next, options, tx, surplus))
+        // The cast is safe, because `again` passes the options on to `send`, and returns its result.
+        again: ((next, options?: SendOptions, tx?: JobTransaction, ...surplus: ReadonlyArray<unknown>) =>
+          handling(origin, () => this.again(next, options, tx, surplus))) as Job<Output>["again"]
       }
       const needsContext = timeoutMs !== undefined || message.id !== undefined
       const result = await handling(origin, () =>
@@ -343,7 +353,7 @@ export class Attempt<Output> {
     if (typeof options === "object" && options !== null && "in" in options) {
       throw errorIn(queue.name, "the transaction must be the third argument, as in job.again(value, {}, tx)")
     }
-    checkOptions(`${queue.name}: job.again`, options, ["at", "delay", "group", "keepId", "priority"])
+    checkOptions(`${queue.name}: job.again`, options, ["at", "delay", "group", "keepId", "priority", "replace"])
     if (!isTransaction(tx)) throw errorIn(queue.name, "the third argument of again must be the tx of db.transaction")
     if (this.refusal !== undefined) throw this.refusal
     const { group = message.group, priority = message.priority ?? 0 } = options

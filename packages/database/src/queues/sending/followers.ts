@@ -11,9 +11,14 @@
  *  - A renewal of the job's lease delays the follower further.
  *  - A take that finds the follower due while the job's message exists, as during a retry, delays it again.
  *
+ * A *replacement*, which `replace` sends, is never dropped, and only a call that asks for it deletes it. So it is not
+ * stored as a follower, whose place `job.again` would take. It is stored as the successor of the running jobs: it has the
+ * claim, which lists them as `earlier`, so their `again` sends nothing, also in 0.14. A take lets it wait while they run,
+ * and deletes their retries when it starts. A consumer of 0.14 just starts it on time.
+ *
  * A queue can still hold followers whose claim a consumer of 0.13 has rewritten or deleted. `mayStart` repairs that.
  */
-import { attemptsOf, type IdClaim, isTaken, queueKeys, serialOf, stateOf } from "../../format/messages.ts"
+import { attemptsOf, type IdClaim, isTaken, queueKeys, type Serial, serialOf, stateOf } from "../../format/messages.ts"
 import { claimOf, isSame, type QueueRows, type Stored } from "../stored/QueueRows.ts"
 import type { Caller } from "./jobContext.ts"
 
@@ -22,9 +27,16 @@ const afterLeaseMs = 1_000
 /** How long a follower is delayed while the message before it is not running. */
 const lookAgainMs = 30_000
 
+/** How long a due replacement is delayed while a job with its id runs. */
+const replacementWaitMs = 1_000
+
 /** What a send has to do. */
 export type Admission =
-  | { readonly type: "add"; readonly inherited?: Pick<IdClaim, "earlier" | "keepMs"> }
+  | {
+      readonly type: "add"
+      readonly inherited?: Pick<IdClaim, "earlier" | "keepMs">
+      readonly replacement?: { readonly replaced: boolean; readonly running: boolean }
+    }
   | { readonly type: "follow"; readonly claim: IdClaim; readonly notBeforeMs: number }
   /** `waiting` is the message whose job will start later, and so makes the send unnecessary. */
   | { readonly type: "drop"; readonly waiting?: Stored | undefined }
@@ -101,6 +113,39 @@ export const admit = async (
   return { type: "add" }
 }
 
+/** Deletes those of the id's messages that are not running. `sender` is the job that replaces its own id. */
+export const admitReplacement = async (
+  rows: QueueRows,
+  id: string,
+  found: ReadonlyArray<Stored>,
+  sender: Caller | undefined
+): Promise<Admission> => {
+  const nowMs = await rows.nowMs()
+  const keepMs = sender && (await rows.claims.get(...queueKeys.id(id)))?.keepMs
+  const isOwn = ([key]: Stored): boolean => sender !== undefined && isSame(serialOf(key), sender.serial)
+  // The sender keeps its message even if its lease has ended, so that it can still call `done`.
+  const jobs = found.filter((one) => (isOwn(one) ? isTaken(...one) : stateOf(...one, nowMs) === "running"))
+  for (const one of found) if (!jobs.includes(one)) await remove(rows, one)
+  return {
+    type: "add",
+    inherited: { earlier: jobs.slice(0, earlierMax).map(([key]) => serialOf(key)), ...(keepMs && { keepMs }) },
+    replacement: { replaced: jobs.length < found.length, running: !jobs.every(isOwn) }
+  }
+}
+
+/** Like `mayStart`, for a replacement that was sent while the jobs `earlier` ran. */
+const mayReplace = async (rows: QueueRows, stored: Stored, earlier: ReadonlyArray<Serial>): Promise<boolean> => {
+  const laterMs = (await rows.nowMs()) + replacementWaitMs
+  const jobs = await Promise.all(earlier.map((serial) => rows.peek(serial)))
+  // A retry that is due must stay, because this take may have chosen it too.
+  if (jobs.some((job) => job !== undefined && (isTaken(...job) || job[0][1] < laterMs))) {
+    await rows.move(stored, laterMs)
+    return false
+  }
+  for (const job of jobs) await remove(rows, job)
+  return true
+}
+
 /** Keeps the follower of a job from becoming due during the lease that the job has just renewed. */
 export const delayFollower = async (rows: QueueRows, job: Stored): Promise<void> => {
   const { id } = job[1]
@@ -120,6 +165,7 @@ export const mayStart = async (rows: QueueRows, stored: Stored): Promise<boolean
   const [row, serial, nowMs] = [queueKeys.id(message.id), serialOf(key), await rows.nowMs()]
   const claim = await rows.claims.get(...row)
   const holders = claim === undefined ? [] : [claim.serial, ...(claim.earlier ?? [])]
+  if (claim?.earlier !== undefined && isSame(claim.serial, serial)) return mayReplace(rows, stored, claim.earlier)
   if (holders.some((one) => isSame(one, serial))) return true
   const job = (await Promise.all(holders.map((one) => rows.peek(one)))).find((found) => found !== undefined)
   if (claim === undefined || (job === undefined && nowMs >= (claim.untilMs ?? 0))) {

@@ -27,7 +27,7 @@ import { rememberGroup } from "../stored/groupNames.ts"
 import { firstNumber, QueueRows, type Stored, serialIn } from "../stored/QueueRows.ts"
 import { positionOf } from "../stored/storedForm.ts"
 import { alone, noteCheck } from "./callOrder.ts"
-import { type Admission, admit } from "./followers.ts"
+import { type Admission, admit, admitReplacement } from "./followers.ts"
 import { type Caller, callingJob } from "./jobContext.ts"
 
 export interface SendOptions extends LaneOptions {
@@ -42,13 +42,31 @@ export interface SendOptions extends LaneOptions {
   readonly id?: string
   /** Drops all sends with the same `id` while the message waits or runs, and for this time after it is done. */
   readonly keepId?: Duration
+  readonly replace?: false
 }
+
+export interface ReplaceOptions extends Omit<SendOptions, "replace"> {
+  readonly id: string
+  readonly replace: true
+}
+
+export interface Replacement {
+  readonly id: string
+  /** Whether a waiting or delayed message was deleted. */
+  readonly replaced: boolean
+  /** Whether another job with the id is running. It continues, and the new message starts after it. */
+  readonly running: boolean
+}
+
+type AnyOptions = SendOptions | ReplaceOptions
 
 /** The option by which `job.again` names its job. */
 export const sentBy = Symbol("sent by")
 
 /** Sends messages. In a transaction, a message is sent only if the transaction commits. */
 export interface QueueSender<Input> {
+  /** Sends a message in place of the waiting or delayed one with its id. It is never dropped as a duplicate. */
+  send(value: Input, options: ReplaceOptions): Promise<Replacement>
   /** Sends a message and returns its id. */
   send(value: Input, options?: SendOptions): Promise<string>
 }
@@ -87,12 +105,13 @@ export interface SenderHost {
 const keysAtOnce = 4_096
 
 export const makeWriter = <Input, Output>(queue: Queue<Input, Output>, host: SenderHost): QueueWriter<Input> => ({
-  send: (value, options) => send(host, queue, value, options),
+  // The cast is safe, because the result is a `Replacement` exactly if `replace` is true.
+  send: ((value: Input, options?: AnyOptions) => send(host, queue, value, options)) as QueueSender<Input>["send"],
   cancel: (id) => cancel(host, queue, id)
 })
 
 /** What a `send` decides once, before its transaction. */
-interface Sending extends Pick<ReturnType<typeof checked>, "atMs" | "delayMs"> {
+interface Sending extends Pick<ReturnType<typeof checked>, "atMs" | "delayMs" | "replace"> {
   readonly id: string | undefined
   /** Orders the messages of one transaction. */
   readonly number: number
@@ -106,23 +125,23 @@ const send = async <Input, Output>(
   host: SenderHost,
   queue: Queue<Input, Output>,
   value: unknown,
-  options: SendOptions = {}
-): Promise<string> => {
+  options: AnyOptions = {}
+): Promise<string | Replacement> => {
   const { calls, inOrder, nextNumber, processed, shapes, write } = host
-  const { atMs, delayMs, fields } = checked(queue.name, options)
+  const { atMs, delayMs, fields, replace } = checked(queue.name, options)
   const { id } = fields
   const number = nextNumber()
   const job = id === undefined ? undefined : callingJob()
   // A job of another database can have the same queue and id. Its serial then counts only if it holds the id's claim.
   const isOwnId = job?.queue === queue.name && job.id === id && processed.has(generatedId(job.serial))
   const sender: Caller | undefined = Reflect.get(options, sentBy) ?? (isOwnId ? job : undefined)
-  const plan: Sending = { atMs, delayMs, id, number, caller: sender ?? job, isSuccessor: sender !== undefined }
+  const plan: Sending = { atMs, delayMs, id, number, replace, caller: sender ?? job, isSuccessor: sender !== undefined }
   const check = () => storedValue({ shapes, write }, queue, value)
   const hasSchema = calls !== undefined && !isUnchecked(queue.schema)
   const storing = hasSchema ? calls.asMessageCheck(check) : check()
   // Mark a rejection as handled for now. It is reported below, once the earlier calls have ended.
   storing.catch(() => {})
-  const sendChecked = async (): Promise<string> => {
+  const sendChecked = async (): Promise<string | Replacement> => {
     const message = { ...(await storing), attempts: 0, ...fields, ...(sender && { isSuccessor: true as const }) }
     return alone(id === undefined ? undefined : calls, () =>
       write((tx) => storeMessage(host, queue, tx, message, plan))
@@ -133,14 +152,14 @@ const send = async <Input, Output>(
   return sending
 }
 
-/** Stores the message in a transaction, and returns its id. */
+/** Stores the message in a transaction, and returns the result of `send`. */
 const storeMessage = async <Input, Output>(
   { calls, shapes, store }: SenderHost,
   queue: Queue<Input, Output>,
   tx: QueueTransaction,
   given: Message,
-  { atMs, caller, delayMs, id, isSuccessor, number }: Sending
-): Promise<string> => {
+  { atMs, caller, delayMs, id, isSuccessor, number, replace }: Sending
+): Promise<string | Replacement> => {
   const messages = messagesOf(queue)
   const message: Message = isDowngradable(queue, given) ? await inAgreedForm(shapes, tx, queue, given) : given
   const serial: Serial = [await tx.timestamp(), number]
@@ -153,7 +172,11 @@ const storeMessage = async <Input, Output>(
     return generatedId(serial)
   }
   const rows = new QueueRows(tx, messages)
-  const admission: Admission = id === undefined ? { type: "add" } : await admit(rows, id, caller, isSuccessor)
+  let admission: Admission = { type: "add" }
+  if (id !== undefined && replace) {
+    admission = await admitReplacement(rows, id, await findById(rows, id), isSuccessor ? caller : undefined)
+  } else if (id !== undefined) admission = await admit(rows, id, caller, isSuccessor)
+  const replacement = admission.type === "add" ? admission.replacement : undefined
   if (id !== undefined && admission.type === "drop") {
     // The job must start after this transaction's other writes, so the message must still wait at the commit.
     const [waiting] = admission.waiting ?? []
@@ -168,7 +191,8 @@ const storeMessage = async <Input, Output>(
     await rows.put([[delayed, { ...(keepMs && { keepMs }), ...message, hasPlace: true, followsAtMs: key[1] }]])
   } else if (admission.type === "add") {
     const { earlier, keepMs } = admission.inherited ?? {}
-    await rows.add(key, { ...(keepMs && { keepMs }), ...message }, earlier)
+    const marks = replacement && { isSuccessor: true as const, ...(replacement.running && { followsAtMs: key[1] }) }
+    await rows.add(key, { ...(keepMs && { keepMs }), ...message, ...marks }, earlier)
     if (message.group !== undefined && key[1] > sentMs) {
       const lane = laneOf(message)
       rememberGroup(lane, message.group)
@@ -177,7 +201,8 @@ const storeMessage = async <Input, Output>(
     }
   }
   if (date !== undefined) await noteDate(rows, key, date)
-  return id ?? generatedId(serial)
+  const sentId = id ?? generatedId(serial)
+  return replacement === undefined ? sentId : { id: sentId, ...replacement }
 }
 
 const cancel = async <Input, Output>(
@@ -252,19 +277,21 @@ export const dueTimeOf = (option: string, until: Duration | Date): Due => {
   return { atMs, delayMs }
 }
 
-const checked = (name: string, options: SendOptions) => {
-  checkOptions(name, options, ["at", "delay", "group", "id", "keepId", "priority"])
-  const { at, delay, id, keepId } = options
+const checked = (name: string, options: AnyOptions) => {
+  checkOptions(name, options, ["at", "delay", "group", "id", "keepId", "priority", "replace"])
+  const { at, delay, id, keepId, replace = false } = options
+  if (typeof replace !== "boolean") throw errorIn(name, `replace must be true or false, got ${shown(replace)}`)
   if (at !== undefined && delay !== undefined) throw errorIn(name, "a message has at or delay, not both")
   const atMs = isDate(at) ? Number(at) : Number.NaN
   if (at !== undefined && Number.isNaN(atMs)) throw errorIn(name, `at must be a valid Date, got ${shown(at)}`)
   if (id !== undefined) checkName(name, "the id", id)
   else if (keepId !== undefined) throw errorIn(name, "keepId needs an id")
+  else if (replace) throw errorIn(name, "replace needs an id")
   const fields: Pick<Message, "group" | "id" | "keepMs" | "priority"> = {
     ...laneFields(name, options),
     ...(id === undefined ? {} : { id }),
     ...(keepId === undefined ? {} : { keepMs: millisOf(`${name}: keepId`, keepId) })
   }
   const delayMs = delay === undefined || delay === null ? 0 : millisOf(`${name}: delay`, delay, 0)
-  return { atMs: at === undefined ? undefined : atMs, delayMs, fields }
+  return { atMs: at === undefined ? undefined : atMs, delayMs, fields, replace }
 }
