@@ -1,6 +1,6 @@
 /** The readers of the source, and the rule for public names. `reference/generate.ts --check` runs them on the real code. */
 import { expect, test } from "bun:test"
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { changesSince, isBreak } from "./changelog.ts"
@@ -138,6 +138,30 @@ test("the page of the API ends with the helper types, and has each of them once"
     "### Key"
   ])
   expect(page).toContain("Types: [Key](#key), [Given](#given).")
+})
+
+test("the package exports each type that the reference explains or that a guide names", () => {
+  const root = join(import.meta.dir, "..")
+  const textOf = (file: string) => readFileSync(join(root, file), "utf8")
+  const all = (text: string, pattern: RegExp) => Array.from(text.matchAll(pattern), ([, name]) => name)
+  const page = apiPage(entriesOf(root))
+  const exported = new Set(exportNames(page).map((name) => name.split(" ")[1]))
+  // The pattern leaves out functions, and the options of `db.raw` whose names belong to those of collections.
+  const [explained, helpers] = page.split("## Helper types").map((part) => all(part, /^### (\w+)$/gm))
+  const guides = [
+    ...new Bun.Glob("docs/{guide,reference}/*.md").scanSync(root),
+    "README.md",
+    "packages/reefkv/README.md"
+  ]
+    .filter((file) => !file.endsWith("api.md"))
+    .map(textOf)
+    .join("\n")
+  const imported = all(guides, /^import (?:type )?\{([^}]*)\} from "reefkv[\w/-]*"/gm).flatMap((names) =>
+    all(names, /(?:^|,)\s*(?:type )?(\w+)/g)
+  )
+  const named = all(guides, /`(\w+)[`<]/g).filter((name) => helpers.includes(name))
+  expect([explained, imported].map(({ length }) => length > 100)).toEqual([true, true])
+  expect([...explained, ...imported, ...named].filter((name) => !exported.has(name))).toEqual([])
 })
 
 test("commands, flags, settings, routes and metrics are read from their pages", () => {

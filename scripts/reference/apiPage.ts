@@ -156,7 +156,7 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
     "the docstrings of packages/reefkv, packages/database and packages/client",
     [
       "[The package's README](../../packages/reefkv/README.md) has examples. `open` and `connect` return a [Database](#database).",
-      "Each chapter begins with the names that you can import. Its other sections explain the types that those names use.",
+      "Each chapter begins with the names that you can import.",
       helpers.length === 0 ? "" : "The [helper types](#helper-types) of the signatures are at the end of the page.",
       ...chapters.flatMap(({ sections, source, specifier }) => [
         `## Import from ${code(specifier)}`,

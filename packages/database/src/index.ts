@@ -6,6 +6,7 @@ export type { Given, GivenBound, GivenKey, GivenKeys, GivenPrefix } from "./coll
 export type {
   Equalities,
   Explanation,
+  Operands,
   QueryList,
   QueryOptions,
   WritableQueryList
@@ -57,6 +58,7 @@ export {
   unchecked
 } from "./collections/definitions/Collection.ts"
 export type { IndexableField, IndexName, IndexOn, ValueAt } from "./collections/definitions/IndexOn.ts"
+export type { Reference, StoredReference } from "./collections/definitions/references.ts"
 export type { CounterList, CounterListOptions } from "./collections/lists/counterList.ts"
 export type { Orphan, ReferenceReport } from "./collections/references/findOrphans.ts"
 export type { DowngradeOptions } from "./collections/schemaChanges/changeVersion.ts"
@@ -72,7 +74,8 @@ export type {
   RestoreOptions,
   S3Credentials
 } from "./database/BackupCalls.ts"
-export type { Database, DatabaseTransaction } from "./database/Database.ts"
+export type { Counters, Database, DatabaseTransaction } from "./database/Database.ts"
+export type { SchemaChanges } from "./database/SchemaChanges.ts"
 export {
   CollectionError,
   type CollectionErrorReason,
@@ -81,23 +84,26 @@ export {
   type KvErrorReason
 } from "./errors/errors.ts"
 export type { BackupStatus } from "./events/BackupStatus.ts"
-export type { DatabaseEvent } from "./events/events.ts"
-export type { IndexFields } from "./format/indexPaths.ts"
+export type { DatabaseEvent, JobFailure, ReplicationFigures } from "./events/events.ts"
+export type { IndexFields, IndexWithOptions } from "./format/indexPaths.ts"
 export type { KeyOf, KeyPart, KeyPartType, PrefixOf } from "./format/key.ts"
 export type { IndexFault, IndexReport } from "./inspect/check/IndexReport.ts"
 export type { DatabaseSnapshot } from "./live/DatabaseSnapshot.ts"
 export type { LiveOptions } from "./live/LiveOptions.ts"
 export type { Lease, LockOptions } from "./locks/lock.ts"
-export type { PurgeOptions, QueuedMessage } from "./queues/administration/backlog.ts"
-export type { DeadLetter } from "./queues/administration/deadLetters.ts"
+export type { Backlog, PurgeOptions, QueuedMessage } from "./queues/administration/backlog.ts"
+export type { DeadLetter, DeadLetters } from "./queues/administration/deadLetters.ts"
 export type { DeleteGroupOptions } from "./queues/administration/deleteGroup.ts"
+export type { Pausing } from "./queues/administration/pausing.ts"
 export type { HeldGroup, HungHandler, QueueCounts, QueueStatus } from "./queues/administration/status.ts"
 export type { ConsumeOptions, Consumer } from "./queues/consuming/consume.ts"
+export type { LaneOptions } from "./queues/definitions/laneOptions.ts"
 export { type Queue, type QueueOptions, queue } from "./queues/definitions/queue.ts"
+export type { RetryOptions } from "./queues/definitions/retries.ts"
 export { UnrecoverableError } from "./queues/definitions/UnrecoverableError.ts"
-export type { Job } from "./queues/jobs/Attempt.ts"
+export type { Job, JobTransaction } from "./queues/jobs/Attempt.ts"
 export type { QueueAccess } from "./queues/QueueAccess.ts"
-export type { RepeatingJob, RepeatOptions } from "./queues/schedules/schedules.ts"
+export type { RepeatingJob, RepeatOptions, Schedules } from "./queues/schedules/schedules.ts"
 export type { QueueSender, QueueWriter, Replacement, ReplaceOptions, SendOptions } from "./queues/sending/send.ts"
 export type { FieldStep } from "./schemas/migrations/fieldSteps.ts"
 export type { Migration, ReversibleMigration } from "./schemas/migrations/upgraded.ts"
@@ -131,7 +137,7 @@ export { millisOf, msMax } from "./time/duration.ts"
 
 // The bytes of keys and values.
 
-export { kindOf, valueLimits } from "./format/Copier.ts"
+export { kindOf, type Limits, valueLimits } from "./format/Copier.ts"
 export { withFoldGuard, withoutFoldGuard } from "./format/foldsInShape.ts"
 export { lacksField } from "./format/gaps.ts"
 export { storedEntriesOf } from "./format/indexEntries.ts"

@@ -14,7 +14,8 @@ import type { Locator } from "./Locator.ts"
 export const mayBeApplied = "the write may have been applied or not, so read before you write again"
 /** A read proves nothing about a raw write, because no timestamp limits when a store applies it. */
 const mayStillBeApplied = "the write may have been applied or not, and can still be applied after a later read"
-const SHOWN_BYTES_MAX = 64
+/** Enough for a row's key with a collection's name and three UUIDs. */
+const SHOWN_BYTES_MAX = 160
 
 /** Returns the command's name as users know it, such as `batchGet` for `rawBatchGet`. */
 const nameOf = ({ name }: Command<RegionReply>): string => name.replace(/^raw(.)/, (_, first) => first.toLowerCase())

@@ -3,7 +3,7 @@
  * it (standby.ts). The errors of all transactions name keys as the program does.
  */
 import { ownTransaction, type Store, type StoreTransaction, type TransactionOptions } from "@reefkv/client"
-import { throwNamed } from "./namedKeys.ts"
+import { throwNamed } from "../errors/namedKeys.ts"
 import type { Standby } from "./standby.ts"
 
 /**

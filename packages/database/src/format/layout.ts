@@ -182,10 +182,12 @@ export const describeStored = (stored: Uint8Array): string | undefined => {
   if (collection === common) {
     if (kind === counters || kind === counterExpiries) return `counter${describeKey(rest)}`
     if (kind === countersDue) return `counter${describeKey(rest.slice(1))}`
+    if (kind === expiries && rest.length > 1) return `the expiry of ${rest[1]}${describeKey(rest.slice(2))}`
+    if (kind === fillers) return `the lock for filling the indexes of ${rest[0]}`
     return kind === locks ? `lock${describeKey(rest)}` : undefined
   }
   if (kind === rows) return `${collection}${describeKey(rest)}`
-  if (kind === indexes) return `the index of ${rest[0]} in ${collection}`
+  if (kind === indexes && rest.length > 0) return `the index of ${rest[0]} in ${collection}`
   // Without a type, `unpackKey` returns a small integer as a number.
   if (kind === shape && rest[0] === 2) return `the serial id of ${collection}`
   return kind === shape ? `the shape of ${collection}` : undefined

@@ -1,7 +1,7 @@
 /** What `db.snapshot` returns, and what the function of a live query gets. */
 
 import type { TableReader } from "../collections/contract/Table.ts"
-import type { Collection } from "../collections/definitions/Collection.ts"
+import type { AnyCollection, Collection, RowKeyOf, RowOf } from "../collections/definitions/Collection.ts"
 import type { IndexFields } from "../collections/definitions/indexEntries.ts"
 import type { CounterList, CounterListOptions } from "../collections/lists/counterList.ts"
 import type { KeyPart } from "../format/key.ts"
@@ -13,6 +13,7 @@ export interface DatabaseSnapshot {
   in<K extends Key, I, O, F extends IndexFields, U extends F = F>(
     collection: Collection<K, I, O, F, U>
   ): TableReader<K, O, F, U>
+  in<C extends AnyCollection>(oneOfSeveral: C): TableReader<RowKeyOf<C>, RowOf<C>, never>
   total(key: Key | KeyPart): Promise<bigint>
   expiresIn(key: Key | KeyPart): Promise<number | undefined>
   counters(options?: CounterListOptions): CounterList

@@ -9,6 +9,7 @@ import { hold, type Store } from "@reefkv/client"
 import { makeSequence } from "../background/sequence.ts"
 import { RerunPlans } from "../calls/RerunPlans.ts"
 import { errorIn } from "../errors/errors.ts"
+import { named } from "../errors/namedKeys.ts"
 import { Unstorable } from "../format/Copier.ts"
 import { msOf } from "../format/timestamps.ts"
 import { encodeExactly } from "../format/values.ts"
@@ -108,7 +109,7 @@ export class LiveQuery<A> implements AsyncIterator<A>, Subscriber {
     }
     const { failure } = this
     this.failure = undefined
-    if (failure !== undefined) throw failure.error
+    if (failure !== undefined) throw named(failure.error)
     return done
   }
 

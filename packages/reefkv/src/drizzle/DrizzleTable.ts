@@ -30,7 +30,7 @@ type InCell<T> = unknown extends T
 type Narrowed<T, Base> = [T] extends [Base] ? T : Base
 
 /** Maps each type name of the option `columns` to the type that queries return for a field of the type `T`. */
-interface DataByType<T> {
+export interface DataByType<T> {
   string: Narrowed<T, string>
   number: Narrowed<T, number>
   integer: Narrowed<T, number>

@@ -18,8 +18,11 @@ export const refusalOf = (error: kvrpcpb.KeyError): KvError =>
     message: `transaction: ${withVersionAdvice(explained(error.abort)) || error.retryable || shownError(error)}`
   })
 
+/** Removes the escapes of JSON, so that a key looks as in all other errors. */
 const shownError = (error: kvrpcpb.KeyError): string =>
-  JSON.stringify(error, (_, part) => (typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part))
+  JSON.stringify(error, (_, part) =>
+    typeof part === "bigint" ? String(part) : isBytes(part) ? printable(part) : part
+  ).replace(/\\(["\\])/g, "$1")
 
 export const hasEnded = (): KvError =>
   invalidArgument(

@@ -2,6 +2,7 @@
 
 import { checkOptions, checkSignal, endedBy, type Store } from "@reefkv/client"
 import { CollectionError, tooLong } from "../../errors/errors.ts"
+import { named } from "../../errors/namedKeys.ts"
 import { type KeyPart, packKey, unpackKey } from "../../format/key.ts"
 import { decodeRow, join, keyBytesMax, rowsOf, tuplesWith } from "../../format/layout.ts"
 import type { GivenPrefix } from "../contract/arguments.ts"
@@ -62,7 +63,7 @@ export const watchRows = <K extends ReadonlyArray<KeyPart>, I, O, F extends Inde
           // End the watch here. A `for await` loop does not call `return` after an error, and a further `next` would
           // skip the change that could not be read.
           await iterator.return?.()
-          throw error
+          throw named(error)
         }
       },
       // The iterator is written by hand, because the `return` of a generator would wait for the next change.

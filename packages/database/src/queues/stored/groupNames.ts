@@ -28,11 +28,13 @@ export const rememberGroup = (lane: number, group: string): void => {
 }
 
 /**
- * Describes the key of one of the helper rows that keep a group in order. Returns undefined for other keys. `stored`
- * must be a key that `describeStored` can decode.
+ * Describes the key of an id's claim, or of a helper row that keeps a group in order. Returns undefined for other keys.
+ * `stored` must be a key that `describeStored` can decode.
  */
-export const describeGroupRow = (stored: Uint8Array): string | undefined => {
+export const describeQueueRow = (stored: Uint8Array): string | undefined => {
   const [queue, , kind, lane, ...rest] = unpackKey(stored, ["string", "bigint"])
+  const id = typeof kind === "string" && lane === 0 && rest.join() === "0,0" ? /^id:(.+)/s.exec(kind)?.[1] : undefined
+  if (id !== undefined) return `the id ${shown(id)} of the queue ${queue}`
   if (typeof lane !== "number" || lane <= 0 || lane >= lanesEnd) return undefined
   if (kind !== queueKeys.tail(lane)[0] || rest.length !== 2) return undefined
   const name = names.get(lane % priorityStep)
