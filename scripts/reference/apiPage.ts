@@ -144,7 +144,8 @@ export const apiPage = (entries: ReadonlyArray<Entry>): string => {
       prose(declaration.doc),
       parents.length === 0 ? "" : `It extends ${parents.join(", ")}.`,
       membersOf(declaration),
-      types.length === 0 ? "" : `Types: ${linksTo(types)}.`
+      // Helpers mostly name each other, and the size of the manual is limited.
+      types.length === 0 || isHelper(declaration, exported) ? "" : `Types: ${linksTo(types)}.`
     ]
   }
   const textOf = (section: Section): string =>

@@ -4,8 +4,8 @@
  */
 import { withNamesOfKeys } from "../format/keysInText.ts"
 import { describeStored } from "../format/layout.ts"
-import { describeQueueRow } from "../queues/stored/groupNames.ts"
 import { CollectionError, KvError } from "./errors.ts"
+import { describeQueueRow } from "./groupNames.ts"
 
 /** The most errors in a chain of causes that are rewritten. A chain can be a cycle. */
 const causesMax = 8

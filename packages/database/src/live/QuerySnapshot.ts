@@ -2,9 +2,11 @@
  * The snapshot of one run of a live query. It records the query's reads. It refuses writes, and reads after the query's
  * function has returned.
  */
+
 import { type KvSnapshot, type Reader, recording, type Store, withRead } from "@reefkv/client"
 import { type CallScope, wrapMethods } from "../calls/publicCalls.ts"
 import type { RerunPlans } from "../calls/RerunPlans.ts"
+import type { AnyCollection } from "../collections/definitions/Collection.ts"
 import { listCounters } from "../collections/lists/counterList.ts"
 import type { CountReader } from "../collections/queries/countKeys.ts"
 import type { ShapeReader } from "../collections/shapes/ReadyIndexes.ts"
@@ -58,7 +60,7 @@ export class QuerySnapshot {
     dependencies.ts = await this.timestamp()
     const scope: CallScope = { isInRun: true }
     const view: DatabaseSnapshot = {
-      in: (collection) => {
+      in: (collection: AnyCollection) => {
         if (isQueue(collection)) throw errorIn("live", "a query can read only collections and counters, got a queue")
         dependencies.use(collectionRange(collection.name))
         const table = new TableReads(

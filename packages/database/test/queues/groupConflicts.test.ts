@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test"
+import { groupNamesMax, rememberGroup } from "../../src/errors/groupNames.ts"
 import { laneOf } from "../../src/format/lanes.ts"
-import { groupNamesMax, rememberGroup } from "../../src/queues/stored/groupNames.ts"
 import { jobWorld, work } from "./jobWorld.ts"
 
 const { start } = jobWorld()

@@ -45,10 +45,10 @@ export const inRows: MutantsByName = {
   "undetermined-row-write-called-refused": {
     what: "a write whose answer was lost rejects as if nothing was written",
     workload: "rows",
-    in: "named",
-    from: "if (!(error instanceof KvError) || error.key === undefined) return error",
-    to: `if (error instanceof KvError && error.reason === "undetermined") return new KvError({ reason: "deadline", message: error.message })
-      if (!(error instanceof KvError) || error.key === undefined) return error`
+    in: "throwNamed",
+    from: "throw named(error)",
+    to: `if (error instanceof KvError && error.reason === "undetermined") throw new KvError({ reason: "deadline", message: error.message })
+      throw named(error)`
   },
   "search-uses-an-unfilled-index": {
     what: "a search uses an index as soon as writes add entries to it",

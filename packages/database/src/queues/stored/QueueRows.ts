@@ -7,6 +7,7 @@
  */
 
 import type { Table } from "../../collections/contract/Table.ts"
+import { rememberGroup } from "../../errors/groupNames.ts"
 import { hasLane, isInLane, laneOf, queueMsAfter, queueMsOf } from "../../format/lanes.ts"
 import {
   attemptsOf,
@@ -28,7 +29,6 @@ import {
 import { later, msOf } from "../../format/timestamps.ts"
 import type { Messages, QueueTables } from "../definitions/queue.ts"
 import { GroupRows, type KeyLists } from "./GroupRows.ts"
-import { rememberGroup } from "./groupNames.ts"
 import { StaleLocator } from "./StaleLocator.ts"
 
 export type Stored = readonly [key: QueueKey, message: Message]

@@ -3,10 +3,10 @@
  * group's name.
  */
 
-import { unpackKey } from "../../format/key.ts"
-import { lanesEnd, priorityStep } from "../../format/lanes.ts"
-import { queueKeys } from "../../format/messages.ts"
-import { shown } from "../../format/shown.ts"
+import { unpackKey } from "../format/key.ts"
+import { lanesEnd, priorityStep } from "../format/lanes.ts"
+import { queueKeys } from "../format/messages.ts"
+import { shown } from "../format/shown.ts"
 
 /**
  * The most names that are remembered. Beyond that, the least recently written group is forgotten, and an error calls it
