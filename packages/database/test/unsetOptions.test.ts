@@ -55,7 +55,7 @@ const searches = {
     (table, options) => table.listBy(["tenant", "n"], options),
     "from prefix startsWith to"
   ],
-  find: [(table, options) => table.find({}, options), "anyOf from optional startsWith to"]
+  find: [(table, options) => table.find({}, options), "allOf anyOf from optional startsWith to"]
 }
 const listWrites = {
   delete: (list) => list.delete(),

@@ -1,6 +1,6 @@
 /**
  * Yields the rows of one result page of a `find`, in the query's order. The rows come from a walk, which reads a source
- * that is already in that order, or from a sort. The position of the last row is kept, so that a sort can continue
+ * that is already in that order or merges such ranges, or from a sort. The position of the last row is kept, so that a sort can continue
  * where a walk has stopped, and vice versa.
  */
 import { join, type Range, tuplesWith } from "../../format/layout.ts"
@@ -10,10 +10,11 @@ import { isIn } from "../keys/LowestSortKeys.ts"
 import { type Selection, selectRows, unlimited } from "../lists/selectRows.ts"
 import { sortedFinder } from "../lists/sortedQuery.ts"
 import { comparePositions, type Position } from "../ordering/FirstRows.ts"
-import { compareParts, type Part } from "../ordering/order.ts"
+import { compareParts, keptMax, type Part } from "../ordering/order.ts"
 import type { Term } from "../ordering/terms.ts"
 import type { Listed, Pages, RowFinder } from "../queries/Query.ts"
 import { equalTo, rowTestOf } from "./conditions.ts"
+import { mergeRanges } from "./mergeRanges.ts"
 import type { OpenFind } from "./OpenFind.ts"
 import { Positions, positionOf } from "./Positions.ts"
 import { type IndexColumn, ignoresCase, type Order, type Source, sourceOf } from "./Source.ts"
@@ -55,12 +56,14 @@ export class OrderedRows {
   /** The last row that was taken or skipped since `cursor`. */
   private last: Listed | undefined
   private rejected = 0
+  /** False for a range of a merge whose rows are tested after they are merged. */
+  private testsRows = true
   private readonly reader: SourceReader
   private readonly terms: ReadonlyArray<Term>
   private readonly selection: Selection
   private readonly slices = new TimeSlices()
 
-  constructor({ after, reader, selection, terms }: OpenFind, wanted: number) {
+  constructor({ after, reader, selection, terms }: Omit<OpenFind, "input">, wanted: number) {
     this.reader = reader
     this.terms = terms
     this.selection = selection
@@ -96,6 +99,7 @@ export class OrderedRows {
 
   /** Reads the source in its own order, in rounds of growing size. Returns false if `givesUp` has stopped the walk. */
   async *walk(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
+    if (source.order?.isMerged === true) return yield* this.merge(source, givesUp)
     const walk = this.begin(source)
     const { test, ties } = walk
     if (source.next?.values !== undefined) return yield* this.eachValue(source, walk.remaining, givesUp)
@@ -142,7 +146,9 @@ export class OrderedRows {
     const all = reader.rangeOf(source)
     const remaining = after === undefined ? all : positions.seek(all, after)
     const order = source.order as Order
-    return { source, order, test, positions, ties: new Ties(), all, remaining, lastRead: undefined }
+    // If a group of ties can be walked in the other direction, do that as soon as it is known to fill the page.
+    const ties = new Ties(order.depth > order.columns.length ? this.offset + this.wanted : undefined)
+    return { source, order, test, positions, ties, all, remaining, lastRead: undefined }
   }
 
   private finderOfRemaining({ all, order, remaining, source }: Walk): RowFinder {
@@ -244,6 +250,48 @@ export class OrderedRows {
     return true
   }
 
+  /** Walks all ranges of the source from the same position, and takes their rows in the query's order. */
+  private async *merge(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
+    const { after, reader, terms } = this
+    const { path, ranges = [] } = source
+    // A locked row can be out of order in its range, and a range that resumed after it would skip rows.
+    if (reader.mayHaveNewerRows) return yield* this.group({ ...source, order: undefined })
+    // Test the rows after the merge, so that a range without matches is read only as far as the page reaches. That needs the
+    // sort values of rows that do not match, which is safe only for the values of an index: other terms can throw.
+    const testsLate = terms.every(({ on }) => path.columns.includes(on as string))
+    const test = testsLate ? this.testOf(source) : undefined
+    const selection = { ...this.selection, offset: 0, limit: unlimited }
+    // Each range begins with twice its even share of the rows.
+    const share = Math.ceil((2 * (this.offset + this.wanted)) / ranges.length)
+    const walks = ranges.map((range) => {
+      const rows = new OrderedRows({ after, reader, selection, terms }, 0)
+      rows.testsRows = !testsLate
+      rows.trial = testsLate ? undefined : this.trial
+      return rows.inRounds(range, share)
+    })
+    for await (const page of mergeRanges(terms, walks)) {
+      const taken: Array<Listed> = []
+      for (let i = 0; i < page.length && this.wanted > 0; i++) {
+        const matches = test === undefined || test(page[i]!)
+        if (matches instanceof Promise ? await matches : matches) this.take(page[i]!, taken)
+        else this.rejected += 1
+      }
+      if (taken.length > 0) yield taken
+      if (this.wanted === 0) return true
+      if (this.trial?.isDue === true) await this.trial.review()
+      if (givesUp !== undefined && (await givesUp(this.rejected))) return false
+    }
+    return true
+  }
+
+  /** Walks the source for as long as the caller takes rows. No round exceeds the limit of a sort of ties. */
+  private async *inRounds(source: Source, firstSize: number): Pages<Listed> {
+    for (let size = firstSize; this.wanted === 0; size *= 2) {
+      this.wanted = Math.min(Math.max(size, 1), keptMax)
+      yield* this.walk(source)
+    }
+  }
+
   private async *group(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     if (source.order !== undefined) return yield* this.walk(source, givesUp)
     // Apply the offset here and not in the sort, because the offset can reach beyond this group.
@@ -279,6 +327,7 @@ export class OrderedRows {
   }
 
   private testOf({ conditions, residual }: Source): Selection["where"] {
+    if (!this.testsRows) return undefined
     const { definition, mayHaveNewerRows, shapes } = this.reader
     const tested = mayHaveNewerRows ? [...conditions.values()] : residual
     const { where } = this.selection

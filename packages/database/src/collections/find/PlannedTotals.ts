@@ -84,7 +84,7 @@ export class PlannedTotals {
   private walksAnyLength(source: Source): boolean {
     const { input, terms } = this.find
     const { order, path, prefix } = source
-    if (order === undefined) return false
+    if (order === undefined || order.isMerged === true) return false
     // A transaction or a live query must read what its unsorted total reads, or it could conflict with more writes.
     if (!input.mayCount && (planScan(input).next().value !== source || secondInputOf(input, source) !== undefined))
       return false

@@ -89,20 +89,32 @@ export class Positions {
    */
   seek(all: Range, position: Position): Range {
     const { conditions, path, prefix } = this.source
-    const { columns, isExact, reverse } = this.order
+    const { isExact, reverse } = this.order
     const valueOf = (column: unknown): Part => this.valueOf(column, position)
-    // A cursor may come from a query with other conditions. If the cursor contradicts a condition, it has no position
-    // in this source, so the whole range is read.
-    for (const column of [...this.terms.map(({ on }) => on), ...path.keyColumns]) {
-      const fixed = fixedValueOf(conditions, this.terms, column)
-      if (fixed !== undefined && compareParts(fixed, valueOf(column)) !== 0) return all
-    }
+    const fixedOf = (column: unknown) => fixedValueOf(conditions, this.terms, column)
     const index = this.reader.stored.get(path)
-    const values = [...prefix, ...(index ? columns.slice(0, path.fields.length - prefix.length) : columns).map(valueOf)]
-    const hasKey = index !== undefined && isExact && (!index.isUnique || values.includes(null))
+    let columns = index ? this.order.columns.slice(0, path.fields.length - prefix.length) : this.order.columns
+    // A cursor from another range of a merge, or from another query, can contradict a condition. Only the columns before
+    // that one then narrow the range. The rows that equal the cursor in all of them are all before it, or all after it.
+    const sorted = [...this.terms.map(({ on }) => on), ...path.keyColumns]
+    const sideOf = (column: unknown, fixed = fixedOf(column)): number =>
+      fixed === undefined ? 0 : compareParts(fixed, valueOf(column))
+    const otherAt = sorted.findIndex((column) => sideOf(column) !== 0)
+    let skipsTies = false
+    if (otherAt >= 0) {
+      const earlier = sorted.slice(0, otherAt)
+      const end = columns.findIndex((column) => !earlier.includes(column))
+      if (end >= 0) columns = columns.slice(0, end)
+      skipsTies =
+        sideOf(sorted[otherAt]) > 0 === (this.terms[otherAt]?.reverse === true) &&
+        earlier.every((column) => columns.includes(column as IndexColumn) || fixedOf(column) !== undefined)
+    }
+    const values = [...prefix, ...columns.map(valueOf)]
+    const hasKey = index !== undefined && isExact && otherAt < 0 && (!index.isUnique || values.includes(null))
     const start = this.reader.startOf(path, values)
     const at = tuplesWith(hasKey ? join(start, position.key.subarray(index.rowPrefix.length)) : start)
-    return within(all, reverse ? { start: all.start, end: at.end } : { start: at.start, end: all.end })
+    const edge = reverse === skipsTies ? at.start : at.end
+    return within(all, reverse ? { start: all.start, end: edge } : { start: edge, end: all.end })
   }
 
   private valueOf(column: unknown, { key, parts }: Position): Part {

@@ -109,7 +109,7 @@ export class Replanner {
     const row = await reader.peekRow(key)
     if (row === undefined) return false
     const served = fieldsServedBy(reader, first.source)
-    const conditions = [...first.source.conditions.values()].filter(({ field }) => served.includes(field))
+    const conditions = served.flatMap((field) => first.source.conditions.get(field as string) ?? [])
     return rowTestOf(reader.shapes, reader.definition, conditions, undefined)?.(row) ?? true
   }
 

@@ -1,6 +1,7 @@
 /**
  * A source describes how the primary key or an index can serve a `find`. It has a single value for each of the first
- * fields, followed by a list of values or a range for one more field.
+ * fields, followed by a list of values or a range for one more field. Short lists split a source into several ranges,
+ * which can serve further fields.
  */
 import { hasElements, type IndexOptions, isFoldedAt, optionsOfIndex } from "../../format/indexPaths.ts"
 import { memoized } from "../../schemas/tree/Schema.ts"
@@ -9,7 +10,7 @@ import { fieldsOf, type IndexFields, nameOf } from "../definitions/indexEntries.
 import type { Part } from "../ordering/order.ts"
 import type { Term } from "../ordering/terms.ts"
 import { valuesMax } from "../queries/queryByAny.ts"
-import { type Condition, type Conditions, isPath, onlyValueOf } from "./conditions.ts"
+import { type Condition, type Conditions, equalTo, isPath, onlyValueOf, variantsOf } from "./conditions.ts"
 
 /** A field, or the position of a key part that has no field. */
 export type IndexColumn = string | number
@@ -35,6 +36,13 @@ export interface Order {
    * sorted.
    */
   readonly isExact: boolean
+  /**
+   * The number of `columns`, and of the later fields that continue the query's order in the other direction. A large group
+   * of ties can be walked by those fields.
+   */
+  readonly depth: number
+  /** True if this is the order of each of the source's `ranges`, so that a walk must merge them. */
+  readonly isMerged?: boolean
 }
 
 export interface Source {
@@ -44,7 +52,7 @@ export interface Source {
   readonly prefix: ReadonlyArray<Part>
   /** The condition on the first field after `prefix`, if that condition narrows the source. */
   readonly next: Condition | undefined
-  /** The fields of `prefix` and `next`. */
+  /** The fields of `prefix` and `next`, and those that `ranges` serve. */
   readonly used: ReadonlyArray<string>
   /** The conditions that must be tested on each row. */
   readonly residual: ReadonlyArray<Condition>
@@ -56,6 +64,8 @@ export interface Source {
    */
   readonly isSparse: boolean
   readonly order: Order | undefined
+  /** A source without a list for each combination of the lists' values. Set only if they serve more than `next` does. */
+  readonly ranges: ReadonlyArray<Source> | undefined
 }
 
 /**
@@ -69,6 +79,9 @@ const overlappingSearchesMax = 16
  * are sorted instead, because a sort sends its requests concurrently.
  */
 const walkedValuesMax = 64
+
+/** The most `ranges` of a source. A merge reads them at the same time, and each costs a request per page. */
+export const mergedRangesMax = 16
 
 const keyColumnsOf = ({ keyFields, keyTypes }: AnyCollection): ReadonlyArray<IndexColumn> =>
   keyTypes.map((_, at) => keyFields?.[at] ?? at)
@@ -132,22 +145,45 @@ const orderOf = (
   const isOpen = (on: unknown): boolean =>
     !columns.includes(on as IndexColumn) && fixedValueOf(conditions, terms, on) === undefined
   let reverse: boolean | undefined
+  let agreeing: number | undefined
   for (let at = start; at < all.length; at++) {
     const column = all[at] as IndexColumn
     // Folded values have another order than exact values.
     if (at < fields.length && isFoldedAt(path, at) !== ignoresCase(conditions, terms, column)) break
     if (isOpen(column)) {
       const wanted = terms.find(({ on }) => isOpen(on)) ?? { on: keyColumns.find(isOpen), reverse: false }
-      if (wanted.on !== column || wanted.reverse === !(reverse ?? wanted.reverse)) break
-      reverse = wanted.reverse
+      if (wanted.on !== column) break
+      reverse ??= wanted.reverse
+      if (wanted.reverse !== reverse) agreeing ??= columns.length
     }
     columns.push(column)
   }
-  if (start + columns.length === all.length) return { reverse: reverse === true, columns, isExact: true }
+  if (agreeing === undefined && start + columns.length === all.length)
+    return { reverse: reverse === true, columns, isExact: true, depth: columns.length }
   // A partial order can use only the index's fields and not the key columns. A group of ties is searched for by its
   // field values, and the entries of a unique index contain nothing after the fields.
   if (reverse === undefined || start === fields.length) return undefined
-  return { reverse, columns: columns.slice(0, fields.length - start), isExact: false }
+  const depth = Math.min(columns.length, fields.length - start)
+  return { reverse, columns: columns.slice(0, Math.min(depth, agreeing ?? depth)), isExact: false, depth }
+}
+
+/** Returns a source for each combination of the values of the lists that the path serves, unless there are too many. */
+const rangesOf = (
+  path: AccessPath,
+  conditions: Conditions,
+  terms: ReadonlyArray<Term>,
+  { field, ignoreCase, values }: Condition
+): ReadonlyArray<Source> | undefined => {
+  if (values === undefined || values.size > mergedRangesMax) return undefined
+  const ranges: Array<Source> = []
+  for (const value of values.values()) {
+    const part = sourceOf(path, new Map(conditions).set(field, equalTo(field, value, ignoreCase)), terms)
+    if (part === undefined || isLookup(part)) return undefined
+    const more = part.next?.values ? (part.ranges ?? rangesOf(path, part.conditions, terms, part.next)) : [part]
+    if (more === undefined || values.size * more.length > mergedRangesMax) return undefined
+    ranges.push(...more)
+  }
+  return ranges
 }
 
 /**
@@ -182,31 +218,49 @@ export const sourceOf = (
     const valuesPerSearch = prefix.length + 1 === fields.length ? valuesMax : 1
     if (next.values.size > overlappingSearchesMax * valuesPerSearch) next = undefined
   }
-  const usedCount = prefix.length + (next === undefined ? 0 : 1)
+  let usedCount = prefix.length + (next === undefined ? 0 : 1)
   let order = orderOf(path, prefix.length, conditions, terms)
   if (order !== undefined && next?.values !== undefined) {
     const hasOneRowEach = path.isUnique && usedCount === fields.length
     const isWalked = next.values.size <= walkedValuesMax && !hasOneRowEach
-    order = isWalked ? { reverse: order.reverse, columns: [next.field], isExact: false } : undefined
+    order = isWalked ? { reverse: order.reverse, columns: [next.field], isExact: false, depth: 1 } : undefined
+  }
+  let ranges = next && rangesOf(path, conditions, terms, next)
+  const range = ranges?.[0]
+  if (range !== undefined) {
+    if (order === undefined) order = range.order && { ...range.order, isMerged: true }
+    else order = { ...order, depth: 1 + (range.order?.depth ?? 0) }
+    if (order?.isMerged !== true && range.used.length === usedCount) ranges = undefined
+    usedCount = range.used.length
   }
   if (name !== undefined && usedCount === 0 && order === undefined) return undefined
   const used = fields.slice(0, usedCount)
   const residual: Array<Condition> = []
-  for (const condition of conditions.values()) {
-    const at = used.indexOf(condition.field)
+  for (const [name, condition] of conditions) {
+    const at = typeof name === "string" ? used.indexOf(name) : -1
     if (at < 0 || isFoldedAt(path, at) !== condition.ignoreCase) residual.push(condition)
   }
-  const seeks = next?.values?.size ?? 1
-  return { path, conditions, prefix, next, used, residual, seeks, isSparse: usedCount === 0 && !nulls, order }
+  const seeks = ranges?.length ?? next?.values?.size ?? 1
+  return { path, conditions, prefix, next, used, residual, seeks, isSparse: usedCount === 0 && !nulls, order, ranges }
 }
 
 /** Returns true if the source consists of point lookups, that is, if each of its ranges has at most one row. */
-export const isLookup = ({ next, path, prefix, used }: Source): boolean =>
+export const isLookup = ({ next, path, prefix, ranges, used }: Source): boolean =>
   path.isUnique &&
+  ranges === undefined &&
   used.length > 0 &&
   used.length === path.fields.length &&
   (next === undefined || next.values?.has(null) === false) &&
   !prefix.includes(null)
+
+/** Whether a row can be in several ranges of the source, because the source serves a list for an array. */
+export const mayOverlap = ({ conditions, used }: Source): boolean =>
+  used.some((field) => hasElements(field) && (conditions.get(field)?.values?.size ?? 0) > 1)
+
+/** Whether each range of the source has at most one entry for a row. */
+export const fixesArrays = ({ conditions, path, used }: Source): boolean =>
+  path.name === undefined ||
+  path.fields.every((field) => !hasElements(field) || (used.includes(field) && conditions.get(field)?.values))
 
 /**
  * Returns all sources for the query, beginning with the source of the primary key. Returns an empty list if the
@@ -222,6 +276,12 @@ export const sourcesOf = (
   for (const path of accessPathsOf(definition)) {
     const source = sourceOf(path, conditions, terms)
     if (source !== undefined) sources.push(source)
+  }
+  for (const [field, variant] of variantsOf(conditions)) {
+    for (const path of accessPathsOf(definition)) {
+      const source = path.fields.includes(field) ? sourceOf(path, variant, terms) : undefined
+      if (source?.used.includes(field) === true) sources.push(source)
+    }
   }
   // Also offer a scan instead of the key lookups, because looking up a long list of keys can cost more than reading all
   // rows.

@@ -12,6 +12,11 @@ export class Ties {
   areTooMany = false
   private rows: Array<Listed> = []
   private bytes = 0
+  private readonly rowsMax: number
+
+  constructor(rowsMax = tiesMax) {
+    this.rowsMax = Math.min(rowsMax, tiesMax)
+  }
 
   get first(): Listed | undefined {
     return this.rows[0]
@@ -19,7 +24,7 @@ export class Ties {
 
   add(listed: Listed): void {
     // The new row's size is added only after this check, so that a single large row does not cause a separate search.
-    this.areTooMany = this.rows.push(listed) > tiesMax || this.bytes > pageBytesMax
+    this.areTooMany = this.rows.push(listed) > this.rowsMax || this.bytes > pageBytesMax
     this.bytes += listed.row.encoded.length
   }
 

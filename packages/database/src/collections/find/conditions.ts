@@ -2,7 +2,7 @@
 
 import { errorIn } from "../../errors/errors.ts"
 import { kindOf } from "../../format/Copier.ts"
-import { stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
+import { hasElements, stepsOf, Unindexable, valuesAt } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
 import { basicTypesAt } from "../../schemas/structure/basicTypesAt.ts"
 import { memoized } from "../../schemas/tree/Schema.ts"
@@ -32,6 +32,8 @@ export interface Condition {
   readonly ignoreCase: boolean
   /** The allowed values by their `idOf`. They are all within the bounds. */
   values?: ReadonlyMap<unknown, Part>
+  /** If true, the array must have each of `values`, and not only one of them. */
+  readonly needsAll?: boolean
   from?: Part
   to?: Part
   /** The types of the bounds as the program has passed them. A part does not tell a date from a number. */
@@ -39,13 +41,19 @@ export interface Condition {
   startsWith?: string
 }
 
-export type Conditions = ReadonlyMap<string, Condition>
+/**
+ * The conditions by their fields. With `allOf`, an array has further conditions, which other elements can meet. Those have
+ * numbers as their keys, so no index serves them.
+ */
+export type Conditions = ReadonlyMap<string | number, Condition>
 
-export const operators = ["from", "to", "startsWith", "optional", "anyOf"] as const
+export const operators = ["from", "to", "startsWith", "optional", "anyOf", "allOf"] as const
 type Operator = (typeof operators)[number]
 
-/** The most values of one field in `anyOf` or `optional`. */
+/** The most values of one field in a list. */
 const anyOfMax = 100_000
+/** The most further values of one `allOf` whose ranges the planner compares. The others are only tested on the rows. */
+const variantsMax = 15
 /**
  * The size at which the cache of field types is cleared. The cache needs a bound, because field names can come from a
  * request.
@@ -136,7 +144,7 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
     if (typeof given !== "string") throw wrong(`expected a string, got ${typeNameOf(given)}`)
     condition.startsWith = checked(given) as string
   } else {
-    const listed = operator === "anyOf" || (operator === "optional" && isList(given)) ? given : [given]
+    const listed = operator === undefined || (operator === "optional" && !isList(given)) ? [given] : given
     if (listed === undefined)
       throw wrong(`the list is undefined. For a list that can be left out, write optional: { ${shown(field)}: list }`)
     if (!isList(listed)) throw wrong(`expected an array or a Set, got ${typeNameOf(listed)}`)
@@ -147,6 +155,8 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
       const part = checked(value)
       if (allows(condition, part)) values.set(idOf([part]), part)
     }
+    if (values.size === 0 && count > 0 && condition.values?.size !== 0 && hasElements(field))
+      throw wrong("no single element can meet all conditions on this array. To require several elements, use allOf")
     condition.values = values
   }
 }
@@ -165,13 +175,40 @@ export const foldedFieldsOf = (definition: AnyCollection, given: unknown = []): 
   return given
 }
 
+const lengthOf = (part: Part): number => (typeof part === "string" ? part.length : 0)
+
+/** Adds a list of `allOf`. Its first value becomes an equality that an index can serve, unless the field has a condition. */
+const addAllOf = (
+  conditions: Map<string | number, Condition>,
+  { field, ignoreCase, values = new Map() }: Condition
+) => {
+  // A plan without counts begins with the first value, and a long word is usually rarer than a short one.
+  const rest = [...values].sort(([, a], [, b]) => lengthOf(b) - lengthOf(a))
+  const first = conditions.has(field) ? undefined : rest.shift()
+  if (first !== undefined) conditions.set(field, equalTo(field, first[1], ignoreCase))
+  if (rest.length > 0) conditions.set(conditions.size, { field, ignoreCase, values: new Map(rest), needsAll: true })
+}
+
+/** Returns equivalent conditions, in each of which another value of `allOf` is the one that an index can serve. */
+export const variantsOf = (conditions: Conditions): ReadonlyArray<readonly [field: string, Conditions]> => {
+  const variants: Array<readonly [string, Conditions]> = []
+  for (const { field, ignoreCase, needsAll, values } of conditions.values()) {
+    if (needsAll !== true || values === undefined) continue
+    const moved = new Map(conditions).set(conditions.size, conditions.get(field) as Condition)
+    for (const value of values.values().take(variantsMax))
+      variants.push([field, new Map(moved).set(field, equalTo(field, value, ignoreCase))])
+  }
+  return variants
+}
+
 export const conditionsOf = (
   definition: AnyCollection,
   equals: unknown,
   options: Readonly<Partial<Record<Operator, unknown>>>,
   foldedFields: ReadonlyArray<string> = []
 ): Conditions => {
-  const conditions = new Map<string, Condition>()
+  const conditions = new Map<string | number, Condition>()
+  const listsOfAll: Array<Condition> = []
   const add = (operator: Operator | undefined, fields: unknown): void => {
     if (!isPlainObject(fields)) {
       const got = typeNameOf(fields) === "Object" ? "an instance of a class" : typeNameOf(fields)
@@ -181,14 +218,19 @@ export const conditionsOf = (
     for (const field of Object.keys(fields)) {
       const given = fields[field]
       if (given === undefined && operator !== undefined && operator !== "anyOf") continue
-      const condition = conditions.get(field) ?? { field, ignoreCase: foldedFields.includes(field) }
-      if (conditions.set(field, condition).size > columnsMax)
+      const known = operator === "allOf" ? undefined : conditions.get(field)
+      const condition = known ?? { field, ignoreCase: foldedFields.includes(field) }
+      if (operator !== "allOf") conditions.set(field, condition)
+      else if (isPath(field) && hasElements(field)) listsOfAll.push(condition)
+      else throw errorIn(definition.name, `find: allOf is for the elements of an array, as in ${shown(`${field}[]`)}`)
+      if (conditions.size + listsOfAll.length > columnsMax)
         throw errorIn(definition.name, `find accepts conditions on at most ${columnsMax} fields`)
       narrow(definition, condition, operator, given)
     }
   }
   for (const operator of operators) if (options[operator] !== undefined) add(operator, options[operator])
   add(undefined, equals)
+  for (const list of listsOfAll) addAllOf(conditions, list)
   return conditions
 }
 
@@ -207,10 +249,28 @@ export const unsetConditionIn = (options: Readonly<Partial<Record<Operator, unkn
 export const optionalListIn = ({ optional }: { readonly optional?: unknown }): string | undefined =>
   isPlainObject(optional) ? Object.keys(optional).find((field) => isList(optional[field])) : undefined
 
+/** Returns the first field for which `allOf` has an empty list. */
+export const emptyAllOfIn = ({ allOf }: { readonly allOf?: unknown }): string | undefined =>
+  isPlainObject(allOf)
+    ? Object.keys(allOf).find((field) => isList(allOf[field]) && [...allOf[field]].length === 0)
+    : undefined
+
+/** Tests the values that a row has at the condition's path. */
+const allowsElements = (condition: Condition, elements: ReadonlyArray<unknown>): boolean => {
+  const { ignoreCase, needsAll, values } = condition
+  if (needsAll !== true) return elements.some((element) => allows(condition, partOf(element)))
+  const found = new Set<unknown>()
+  for (const element of elements) {
+    const part = partOf(element)
+    if (part !== undefined && allows(condition, part)) found.add(idOf([ignoreCase ? foldedPart(part) : part]))
+  }
+  return found.size === values?.size
+}
+
 const allowsPath = (condition: Condition, steps: ReadonlyArray<string>, parent: unknown): boolean => {
   try {
     const values = valuesAt({ [steps[0] as string]: parent }, condition.field, steps)
-    return values.length === 0 ? allows(condition, null) : values.some((value) => allows(condition, partOf(value)))
+    return allowsElements(condition, values.length === 0 ? [null] : values)
   } catch (error) {
     // The row's structure does not fit the path, so the row does not match.
     if (error instanceof Unindexable) return false
@@ -238,7 +298,9 @@ export const rowTestOf = (
     // the defaults inside that field.
     const parentAt = fields.push(steps[0] as string) - 1
     return (values) =>
-      values[at] === undefined ? allowsPath(condition, steps, values[parentAt]) : allows(condition, partOf(values[at]))
+      values[at] === undefined
+        ? allowsPath(condition, steps, values[parentAt])
+        : allowsElements(condition, [values[at]])
   })
   const columns = fields.map((on) => ({ on, label: "find" }))
   const reader = new ColumnReader(shapes, definition, columns, { asIndexed: true })

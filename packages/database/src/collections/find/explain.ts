@@ -5,15 +5,17 @@ import type { Explanation } from "../contract/find.ts"
 import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../ordering/terms.ts"
-import { isPath, onlyValueOf } from "./conditions.ts"
+import { type Condition, onlyValueOf } from "./conditions.ts"
 import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
 import {
   accessPathOf,
   accessPathsOf,
   differsInSort,
   fixedValueOf,
+  fixesArrays,
   ignoresCase,
   isLookup,
+  mergedRangesMax,
   type Source,
   sourceOf
 } from "./Source.ts"
@@ -33,16 +35,30 @@ export function* explainPlan(input: PlanInput, wanted: number): Planning<Pick<Ex
   const nothing = "read nothing, because no value meets the conditions"
   if (input.sources.length === 0) return { page: nothing, total: nothing }
   const testsOf = ({ residual }: Source): string => {
-    const tests = [...residual.map(({ field }) => shown(field)), ...(input.hasWhere ? ["where"] : [])]
+    const tests = [...new Set(residual.map(({ field }) => shown(field))), ...(input.hasWhere ? ["where"] : [])]
     return tests.length === 0 ? "" : `, testing ${tests.join(", ")}`
   }
   const { method, source } = yield* planPage(input, wanted)
   const direction = method === "walk" && source.order?.reverse === true ? " in reverse" : ""
-  const page = `${method} ${sourceText(source)}${direction}${testsOf(source)}`
+  const verb = method === "walk" && source.order?.isMerged === true ? "merge" : method
+  const page = `${verb} ${sourceText(source)}${direction}${testsOf(source)}`
   if (method === "sort" && input.hasTotal) return { page, total: "count in the same pass as the page" }
   const counted = yield* planTotal(input)
-  const readsRows = testsOf(counted) !== "" || counted.path.fields.some(isPath)
+  const readsRows = testsOf(counted) !== "" || !fixesArrays(counted)
   return { page, total: `${readsRows ? "read" : "count"} ${sourceText(counted)}${testsOf(counted)}` }
+}
+
+/** Returns the shortest lists whose combinations a walk can merge. A list for the first sort field needs no merge. */
+const mergedListsIn = (conditions: ReadonlyArray<Condition>, firstSorted: unknown): ReadonlyArray<Condition> => {
+  const sizeOf = ({ values }: Condition): number => values?.size ?? 0
+  const lists = conditions.filter((one) => sizeOf(one) > 1 && one.field !== firstSorted)
+  let ranges = 1
+  return lists
+    .sort((a, b) => sizeOf(a) - sizeOf(b))
+    .filter((list) => {
+      ranges *= sizeOf(list)
+      return ranges <= mergedRangesMax
+    })
 }
 
 /**
@@ -58,19 +74,22 @@ export const adviceFor = (
   const conditions = declared[0]?.conditions
   if (conditions === undefined || declared.some(isLookup)) return none
   // An index can have only one array.
-  const array = [...conditions.keys()].find(hasElements)
-  const all = [...conditions.values()].filter(({ field }) => field === array || !hasElements(field))
+  const servable = [...conditions.values()].filter((condition) => condition === conditions.get(condition.field))
+  const array = servable.find(({ field }) => hasElements(field))
+  const all = servable.filter((condition) => condition === array || !hasElements(condition.field))
   const open = terms.filter(({ on }) => fixedValueOf(conditions, terms, on) === undefined)
-  const end = open.findIndex(
-    ({ on, reverse }) => typeof on !== "string" || differsInSort(terms, on) || reverse !== open[0]?.reverse
-  )
+  const end = open.findIndex(({ on }) => typeof on !== "string" || differsInSort(terms, on))
   const sorted = open.slice(0, end < 0 ? undefined : end).map(({ on }) => on as string)
   // Leave out a final sort term on the primary key, because each index entry ends with that key anyway.
   if (definition.keyFields?.length === 1 && sorted.at(-1) === definition.keyFields[0]) sorted.pop()
-  const others = all.filter((condition) => onlyValueOf(condition) === undefined)
+  // Key fields come first, so that the entries of a tenant stay together.
+  const isOfKey = ({ field }: Condition): number => Number(definition.keyFields?.includes(field) === true)
+  const single = all.filter((one) => onlyValueOf(one) !== undefined).sort((a, b) => isOfKey(b) - isOfKey(a))
+  const fixed = [...single, ...mergedListsIn(all, sorted[0])]
+  const others = all.filter((condition) => !fixed.includes(condition))
   const range = others.find(({ field }) => field === sorted[0]) ?? others[0]
   const keepsOrder = range === undefined || range.field === sorted[0]
-  const equal = all.filter((condition) => !others.includes(condition)).map(({ field }) => field)
+  const equal = fixed.map(({ field }) => field)
   // If no single index can serve both the range and the order, recommend one index for the range and then one for the
   // order. The planner chooses between them.
   for (const last of keepsOrder ? [sorted] : [[range.field], sorted]) {
@@ -113,6 +132,7 @@ export const adviceFor = (
 
 const isAsGood = (source: Source, other: Source): boolean => {
   // It suffices that `source` provides the order of all fields of `other`, because then only ties remain to be sorted.
-  const needed = Math.min(orderRankOf(other), Math.max(1, other.path.fields.length - other.prefix.length))
+  const { prefix } = (other.order?.isMerged === true && other.ranges?.[0]) || other
+  const needed = Math.min(orderRankOf(other), Math.max(1, other.path.fields.length - prefix.length))
   return source.used.length >= other.used.length && orderRankOf(source) >= needed
 }

@@ -3,8 +3,8 @@
  * and the caller supplies the counts. Each count stops at a limit beyond which it could not change the choice, so
  * planning is cheap even in a large table.
  */
-import { isPath } from "./conditions.ts"
-import { isLookup, type Source } from "./Source.ts"
+import { onlyValueOf } from "./conditions.ts"
+import { fixesArrays, isLookup, type Source } from "./Source.ts"
 
 /**
  * A request for a count. With a numeric `limit`, it asks for the estimated rows of the source, up to that limit. With
@@ -50,6 +50,8 @@ const fewSeeks = 16
  */
 const candidatesPerRow = 64
 const countGrowth = 8
+/** The ranges of the values of `allOf` are counted up to this length, to find the shortest for a walk. */
+const comparedRowsMax = 16_384
 
 export const rowCostOf = ({ path }: Source): number => (path.name === undefined ? costs.scan : costs.row)
 
@@ -63,7 +65,7 @@ export const walksWithoutCount = ({ isSparse, order }: Source): boolean =>
 /** Ranks how much of the query's sort order a source provides. Higher is better. */
 export const orderRankOf = (source: Source): number => {
   if (source.order === undefined || !walksWithoutCount(source)) return 0
-  return source.order.isExact ? Number.MAX_VALUE : source.order.columns.length
+  return source.order.isExact ? Number.MAX_VALUE : source.order.depth
 }
 
 /**
@@ -73,7 +75,9 @@ export const orderRankOf = (source: Source): number => {
 const rankOf = (source: Source): ReadonlyArray<number> => [
   isLookup(source) ? 1 / source.seeks : 0,
   source.used.length,
-  source.prefix.length,
+  source.ranges === undefined
+    ? source.prefix.length
+    : source.used.filter((field) => onlyValueOf(source.conditions.get(field)) !== undefined).length,
   -source.residual.length,
   orderRankOf(source)
 ]
@@ -89,7 +93,10 @@ const bestOf = (sources: ReadonlyArray<Source>): Source =>
 /** Returns the best-ranked source if no other source can have fewer rows, and otherwise undefined. */
 export const narrowestOf = (sources: ReadonlyArray<Source>): Source | undefined => {
   const best = bestOf(sources)
-  const isNarrowest = isLookup(best) || sources.every(({ used }) => used.every((field) => best.used.includes(field)))
+  // The sources of different values of `allOf` use the same field, but not the same condition.
+  const containsBest = ({ conditions, used }: Source): boolean =>
+    used.every((field) => best.used.includes(field) && conditions.get(field) === best.conditions.get(field))
+  const isNarrowest = isLookup(best) || sources.every(containsBest)
   return isNarrowest && best.seeks <= fewSeeks ? best : undefined
 }
 
@@ -121,11 +128,11 @@ export function* planScan({ mayCount, sources }: PlanInput): Planning<Source> {
 }
 
 /**
- * Returns whether the source can be counted from its keys alone. A list of full primary keys, and an index on paths,
- * are counted by reading their rows.
+ * Returns whether the source can be counted from its keys alone. A list of full primary keys, and a range of the
+ * elements of an array, are counted by reading their rows.
  */
 const countsWithoutRows = (source: Source): boolean =>
-  source.path.name === undefined ? !isLookup(source) : !source.path.fields.some(isPath)
+  source.path.name === undefined ? !isLookup(source) : fixesArrays(source)
 
 /**
  * Returns a source that contains exactly the matching rows. Returns undefined if there is no such source, or if
@@ -134,7 +141,8 @@ const countsWithoutRows = (source: Source): boolean =>
 function* coveringOf({ hasWhere, mayCount, sources }: PlanInput): Planning<Source | undefined> {
   if (hasWhere) return undefined
   const covering = sources.filter(({ isSparse, residual }) => residual.length === 0 && !isSparse)
-  const withFewSeeks = covering.find(({ seeks }) => seeks <= fewSeeks)
+  const few = covering.filter(({ seeks }) => seeks <= fewSeeks)
+  const withFewSeeks = few.find(fixesArrays) ?? few[0]
   if (withFewSeeks !== undefined) return withFewSeeks
   const counted = covering.find(countsWithoutRows)
   if (counted === undefined) return undefined
@@ -193,8 +201,11 @@ export function* planPage(input: PlanInput, wanted: number): Planning<Plan> {
   }
   const ordered = sources.filter(({ order }) => order !== undefined)
   if (ordered.length === 0 || sources.length === 1) return inOwnOrder(yield* planScan(input))
-  const walk = bestOf(ordered)
+  let walk = bestOf(ordered)
   const sorting = yield* cheapestOf(sources, wanted * candidatesPerRow * costs.row)
+  const ofAllOf = ordered.filter(({ path, used }) => path.name === walk.path.name && used.length === walk.used.length)
+  if (ofAllOf.length > 1 && sorting?.source.order === undefined)
+    walk = (yield* cheapestOf(ofAllOf, comparedRowsMax * costs.row))?.source ?? walk
   if (sorting !== undefined) {
     const { cost, rows, source } = sorting
     if (rows === 0 || (source.order !== undefined && source.used.length > 0)) return inOwnOrder(source)

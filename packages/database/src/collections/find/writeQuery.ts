@@ -14,7 +14,7 @@ import { comparePositions } from "../ordering/FirstRows.ts"
 import { keptMax } from "../ordering/order.ts"
 import { termsOf } from "../ordering/terms.ts"
 import { byRowsOnly, type Finder, type Listed, type Pages, type WriteQuery } from "../queries/Query.ts"
-import { type Condition, optionalListIn, rowTestOf, unsetConditionIn } from "./conditions.ts"
+import { type Condition, emptyAllOfIn, optionalListIn, rowTestOf, unsetConditionIn } from "./conditions.ts"
 import type { FindQuery } from "./FindQuery.ts"
 import { checkFieldsKnown } from "./knownFields.ts"
 import { fewRows } from "./plan.ts"
@@ -97,12 +97,14 @@ interface WriteOptions {
   /** The first condition or option that the program has left undefined. */
   readonly unset: string | undefined
   readonly optionalList: string | undefined
+  readonly emptyAllOf: string | undefined
   readonly isWindow: boolean
 }
 
 export const writeOptionsOf = (options: object): WriteOptions => ({
   unset: unsetConditionIn(options) ?? unsetOptionIn(options),
   optionalList: optionalListIn(options),
+  emptyAllOf: emptyAllOfIn(options),
   isWindow: isWindow(options)
 })
 
@@ -113,6 +115,8 @@ export const writeQueryOf = (query: FindQuery, call: string, options: WriteOptio
   // A request could send an array in place of one value. A read shows no more for it than without the filter.
   if (options.optionalList !== undefined)
     throw errorIn(definition.name, `${call}: optional.${options.optionalList} is a list. A write takes lists in anyOf`)
+  if (options.emptyAllOf !== undefined)
+    throw errorIn(definition.name, `${call}: allOf.${options.emptyAllOf} is empty, and would match every row`)
   const checkFieldsInRows = checkFieldsKnown(query, call, options.isWindow)
   const [byKey] = declared
   return {

@@ -20,4 +20,6 @@ export interface Search extends Ranges {
    * `all.start`.
    */
   readonly isOneValue: boolean
+  /** The number of leading fields that have one value in the whole range. */
+  readonly fixedFields: number
 }

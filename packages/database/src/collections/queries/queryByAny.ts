@@ -7,7 +7,7 @@ import { mapKey } from "@reefkv/wire"
 import { onSearchWithoutIndex } from "../../calls/programCalls.ts"
 import { errorIn } from "../../errors/errors.ts"
 import { sortKeysOf } from "../../format/indexEntries.ts"
-import { plainNameOf } from "../../format/indexPaths.ts"
+import { hasElements, plainNameOf } from "../../format/indexPaths.ts"
 import { indexOf, join, restOf, sharedRowsOf, tuplesWith } from "../../format/layout.ts"
 import { PageSize } from "../../store/PageSize.ts"
 import { smallReadMax, storable } from "../../store/read.ts"
@@ -194,10 +194,9 @@ const rowsInIndex = async function* (opened: Opened, limit: number): Pages<Liste
 }
 
 const finderInIndex = (opened: Opened): Finder => {
-  const { collection, gaps, has, hasPaths, index, reverse, searches, view } = opened
+  const { collection, gaps, has, index, reverse, searches, view } = opened
   const rows = sharedRowsOf(collection)
-  // An index on paths can have entries without a row; see LowestSortKeys.ts.
-  const isExact = !hasPaths && gaps.size === 0
+  const isExact = gaps.size === 0
   const entries = { collection, range: tuplesWith(indexOf(collection, index.field)), index, reverse }
   const keys: Finder["keys"] = async (limit) => {
     const expired = isExact ? await expiredAhead(view, { ...entries, limit }) : undefined
@@ -227,8 +226,9 @@ const finderInIndex = (opened: Opened): Finder => {
     const direct = directFor(view, entries)
     if (!isExact || direct === undefined) return undefined
     // Count by skipping over the keys. That is no slower than counting in the store if each value has one entry, or if
-    // few keys are needed.
-    if (index.isUnique || Number.isFinite(limit)) return (await skip(limit))?.skipped
+    // few keys are needed. It also counts a row once that is found under several elements of an array.
+    if (index.isUnique || Number.isFinite(limit) || fieldsOf(index.field).some(hasElements))
+      return (await skip(limit))?.skipped
     const ranges = searches.map((search) => entriesLeft(opened, search))
     let sum = 0
     for (let at = 0; at < ranges.length; at += requestsMax) {

@@ -34,7 +34,8 @@ const searchIn = (
   const { all, bounds, holes, prefixed } = checkedBounds(definition.name, name, wanted)
   const isByValue = "value" in wanted
   const isOneValue = isByValue && hasEachField(name, wanted.value)
-  return { definition, name, prefixed, all, range: all, holes, bounds, reverse, isByValue, isOneValue }
+  const fixedFields = (bounds["value"] ?? bounds["prefix"])?.length ?? 0
+  return { definition, name, prefixed, all, range: all, holes, bounds, reverse, isByValue, isOneValue, fixedFields }
 }
 
 /** Checks the arguments of `getBy`. */
