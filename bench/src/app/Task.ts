@@ -13,6 +13,7 @@ export type Phase =
   | "jobs"
   | "hot-row"
   | "order-entry"
+  | "inbox"
   | "paired"
   | "own"
   | "consume"

@@ -71,7 +71,7 @@ const loadRows: ReadonlyArray<RowName> = ["load", "disk", "memory-load"]
 
 const passesOf = ({ clearSize, rows, size, suite }: Plan): ReadonlyArray<Pass> => {
   if (suite === "hot-row" || suite === "order-entry") return rows.map((row) => ({ phases: [suite], rows: [row], size }))
-  if (suite === "jobs") return [{ phases: [suite], rows, size }]
+  if (suite === "jobs" || suite === "inbox") return [{ phases: [suite], rows, size }]
   const others = rows.filter(
     (row) => ![isAboutClear, isAboutStream, isAfterWrites, isAged, isSql].some((is) => is(row))
   )

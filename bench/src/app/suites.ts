@@ -1,6 +1,6 @@
 /** The suites of `bench app`, with their systems and rows, and the choice that the flags make among them. */
 
-export const suiteNames = ["embedded", "server", "jobs", "hot-row", "order-entry"] as const
+export const suiteNames = ["embedded", "server", "jobs", "hot-row", "order-entry", "inbox"] as const
 export type SuiteName = (typeof suiteNames)[number]
 
 /**
@@ -116,7 +116,12 @@ const suites = {
   },
   // Its size is the number of stocks, of which one is hot.
   "hot-row": { size: 100, systems: ["reefkv", "reefkv-node", "postgres"], rows: ["hot-row-4x12", "hot-row-grouped"] },
-  "order-entry": { size: 3000, systems: ["reefkv", "reefkv-rocksdb", "sqlite"], rows: ["terminals-1", "terminals-10"] }
+  "order-entry": { size: 3000, systems: ["reefkv", "reefkv-rocksdb", "sqlite"], rows: ["terminals-1", "terminals-10"] },
+  inbox: {
+    size: 20_000,
+    systems: ["reefkv", "reefkv-node", "postgres"],
+    rows: ["one-status", "two-by-priority", "two-by-activity", "tag", "tag-one-status", "tag-two-statuses", "two-tags"]
+  }
 } as const
 
 export type RowName = (typeof suites)[SuiteName]["rows"][number]

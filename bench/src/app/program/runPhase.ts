@@ -3,6 +3,7 @@ import type { Phase, Task } from "../Task.ts"
 import { readAged } from "./agedRows.ts"
 import { serveConsumers } from "./consumers.ts"
 import { measureHotRow, serveRestocks } from "./hotRow.ts"
+import { measureInbox } from "./inboxRows.ts"
 import { measureJobs } from "./jobRows.ts"
 import { measureOrderEntry } from "./orderEntryRows.ts"
 import { clearOrders, countAfterWrites, loadOrders, reportBySql, streamOrders, useOrders } from "./orderRows.ts"
@@ -19,6 +20,7 @@ const phases: Readonly<Record<Phase, (task: Task) => Promise<void>>> = {
   jobs: measureJobs,
   "hot-row": measureHotRow,
   "order-entry": measureOrderEntry,
+  inbox: measureInbox,
   paired: async (task) => (await import("../paired/serveSlices.ts")).serveSlices(task),
   own: ownDirectory,
   consume: serveConsumers,
