@@ -150,7 +150,8 @@ export {
   type ValuesOf,
   type WatchOptions,
   type WritableList,
-  type WritableQueryList
+  type WritableQueryList,
+  wordsOf
 } from "@reefkv/database"
 export type { BackupOptions } from "./backup/BackupOptions.ts"
 export type { ClusterOptions } from "./cluster/ClusterOptions.ts"

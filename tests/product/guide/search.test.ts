@@ -1,4 +1,4 @@
-/** Runs the recipe "Full-text search" of docs/guide/from-sql.md, and compares it with a search by brute force. */
+/** Runs the recipe "Search for prefixes" of docs/reference/collections.md, and compares it with a search by brute force. */
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -7,8 +7,8 @@ import { collection } from "../../../packages/reefkv/src/index.ts"
 import { seedOr } from "../../../scripts/testSeed.ts"
 import { type VirtualStore, virtualStore } from "../virtualStore.ts"
 
-const guide = readFileSync(join(import.meta.dir, "../../../docs/guide/from-sql.md"), "utf8")
-const [, block] = /^## Full-text search.*?^(const plain.*?)^await issues/ms.exec(guide)
+const guide = readFileSync(join(import.meta.dir, "../../../docs/reference/collections.md"), "utf8")
+const [, block] = /^## Search for prefixes.*?^(const plain.*?)^await issues/ms.exec(guide)
 const recipeIn = (db, source = block) => {
   const code = new Bun.Transpiler({ loader: "ts" }).transformSync(source.replace(/^await using db .*$/m, ""))
   return new Function("collection", "z", "db", `${code}; return { Issues, issues, search }`)(collection, z, db)

@@ -31,6 +31,9 @@ fe20-fe2f ff21-ff3a 101fd 102e0 10376-1037a 10400-10427 104b0-104d3 10570-1057a 
 1d242-1d244 1e000-1e006 1e008-1e018 1e01b-1e021 1e023-1e024 1e026-1e02a 1e130-1e136 1e2ae 1e2ec-1e2ef 1e8d0-1e8d6
 1e900-1e94a 2f800-2fa1d`
 
+/** Converts ranges of code points in hexadecimal to the inside of a character class, for a pattern with the flag `u`. */
+export const classOf = (hexRanges: string): string => hexRanges.replace(/\w+/g, "\\u{$&}").replace(/\s/g, "")
+
 const isAscii = /^[\0-\x7f]*$/
 let foldable: RegExp | undefined
 
@@ -50,6 +53,6 @@ const foldRun = (run: string): string =>
  */
 export const foldCase = (text: string): string => {
   if (isAscii.test(text)) return text.toLowerCase()
-  foldable ??= new RegExp(`[${ranges.replace(/\w+/g, "\\u{$&}").replace(/\s/g, "")}]+`, "gu")
+  foldable ??= new RegExp(`[${classOf(ranges)}]+`, "gu")
   return text.replace(foldable, foldRun)
 }

@@ -1,0 +1,17 @@
+import type { createHash } from "node:crypto"
+import type { wordsOf } from "../../src/format/wordsOf.ts"
+
+/** Each code point stands after a letter, and before marks that are out of their canonical order. */
+export const hashOfAllWords = (split: typeof wordsOf, hash: ReturnType<typeof createHash>): string => {
+  for (let first = 0; first < 0x110000; first += 0x800) {
+    // No version of Unicode has characters in the planes 4 to 13, and those above U+E07FF are private.
+    if ((first >= 0x40000 && first < 0xe0000) || first > 0xe0000) continue
+    let text = ""
+    for (let code = first; code < first + 0x800; code++) text += `A${String.fromCodePoint(code)}\u0306\u3099 `
+    hash.update(split(text).join(" "))
+  }
+  return hash.digest("hex")
+}
+
+/** Programs have stored words that were split by these rules, so this must never change. */
+export const frozenWords = "b84803972b407f3fe8a7f9a41bfcd5dbe7e9b6d8995d7998ba8a648ae32977d3"
