@@ -16,7 +16,7 @@ const examplesIn = (path: string) =>
 const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../../packages/reefkv/README.md": 2,
-  "../../../docs/reference/collections.md": 2,
+  "../../../docs/reference/collections.md": 3,
   "../../../docs/internals/find.md": 1,
   [guide("adapters")]: 4,
   [guide("collections")]: 9,

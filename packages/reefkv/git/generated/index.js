@@ -11,3 +11,4 @@ export const migration = built.migration
 export const open = built.open
 export const queue = built.queue
 export const unchecked = built.unchecked
+export const wordsOf = built.wordsOf
