@@ -36,6 +36,11 @@ export const conditions = (db: Database, status: "new" | undefined): List<[numbe
   table.find({}, { optional: { status: status && [status], note: new Set(["a"]), "tags[]": ["a", null] } })
   // @ts-expect-error: no such status
   table.find({}, { optional: { status: ["lost"] } })
+  table.find({}, { allOf: { "tags[]": status && [status, "b"] } })
+  // @ts-expect-error: not an array
+  table.find({}, { allOf: { note: ["a"] } })
+  // @ts-expect-error: not a string
+  table.find({}, { allOf: { "tags[]": [1] } })
   // @ts-expect-error: the prefix may be undefined
   table.list({ prefix: status && [] })
   // @ts-expect-error: a date has no case

@@ -138,7 +138,7 @@ export const tablesOf = (run: PlanRun): string => {
   const { size, suite } = run.plan
   const load = `load average ${run.loadAverageAfter.toFixed(1)}`
   if (suite === "hot-row") return `one hot row, 4 processes of 12 callers; ${load}\n${contentionTable(run)}`
-  const subject = `${suite}, ${size.toLocaleString("en-US")} ${suite === "jobs" ? "waiting jobs" : "orders"}`
+  const subject = `${suite}, ${size.toLocaleString("en-US")} ${suite === "jobs" ? "waiting jobs" : suite === "inbox" ? "tickets" : "orders"}`
   const byCpu = withOthers(run).length > 0 ? ", and times faster by CPU time" : ""
   const times = section(
     run,

@@ -9,12 +9,24 @@ import { differenceOf } from "./judge.ts"
 
 const pagesMax = 3
 
+const isRefusedAsContradictory = (find: () => unknown): boolean => {
+  try {
+    find()
+    return false
+  } catch (error) {
+    if (String(error).includes("no single element can meet")) return true
+    throw error
+  }
+}
+
 const compare = async (table, sqlite: Database, query: Query): Promise<string | undefined> => {
   const { conditions, equals, order, paging, passed, sql } = query
   const { limit = Infinity, offset = 0 } = paging
   const all = sqlite.prepare(sql).values()
   const idsOf = (rows) => rows.filter(([, matches]) => matches).map(([id]) => id)
   const matching = new Set(idsOf(all))
+  // `find` may refuse conditions on an array that no element can meet. If a row matches, the refusal is a difference.
+  if (matching.size === 0 && isRefusedAsContradictory(() => table.find(equals, conditions))) return undefined
   let cursor = passed === 0 ? undefined : (await table.list({ ...order, limit: passed }).page()).cursor
   let rest = idsOf(cursor === undefined ? all : all.slice(passed))
   for (let page = 1; page <= pagesMax; page++) {
