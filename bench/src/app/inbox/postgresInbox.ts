@@ -20,10 +20,16 @@ export const postgresInbox = async (task: Task, all: ReadonlyArray<Ticket>): Pro
   const client = new pg.Client(postgresLogin(task))
   await client.connect()
   await client.query(createSql)
-  await client.query("insert into tickets select * from json_populate_recordset(null::tickets, $1)", [JSON.stringify(all)])
+  await client.query("insert into tickets select * from json_populate_recordset(null::tickets, $1)", [
+    JSON.stringify(all)
+  ])
   await client.query("vacuum analyze tickets")
   const names = new Map<string, string>()
-  const prepared = (text: string, values: Array<unknown>) => ({ name: names.getOrInsert(text, `s${names.size}`), text, values })
+  const prepared = (text: string, values: Array<unknown>) => ({
+    name: names.getOrInsert(text, `s${names.size}`),
+    text,
+    values
+  })
   return {
     page: async ({ by, statuses, tags }) => {
       const values: Array<unknown> = []
@@ -33,7 +39,9 @@ export const postgresInbox = async (task: Task, all: ReadonlyArray<Ticket>): Pro
       if (tags !== undefined) where += ` and tags @> array[${tags.map(bound).join()}]::text[]`
       const select = `select * from tickets where ${where} order by ${orders[by]} limit ${pageSize}`
       const page = await client.query<Ticket>(prepared(select, values))
-      const counted = await client.query<{ count: string }>(prepared(`select count(*) from tickets where ${where}`, values))
+      const counted = await client.query<{ count: string }>(
+        prepared(`select count(*) from tickets where ${where}`, values)
+      )
       return { ids: page.rows.map(({ id }) => id), total: Number(counted.rows[0]?.count) }
     },
     close: () => client.end()

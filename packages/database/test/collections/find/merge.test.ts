@@ -4,6 +4,8 @@ import { ciOrHunt } from "../../../../../scripts/sample.ts"
 import { seedOr } from "../../../../../scripts/testSeed.ts"
 import { type VirtualStore, virtualStore } from "../../../../../tests/product/virtualStore.ts"
 import { collection, type Database, unchecked } from "../../../../reefkv/src/index.ts"
+import { packKey } from "../../../src/format/key.ts"
+import { rowKeyOf } from "../../../src/format/layout.ts"
 
 let state = seedOr(1)
 const random = (n) => {
@@ -96,6 +98,21 @@ test("merged pages have a transaction's own writes", async () => {
     await checkAll(tx)
   })
 }, 60_000)
+
+test("a transaction that has locked a row newer than its entries gets that row at its new position", async () => {
+  const options = { anyOf: { org: [0, 1] }, sort: ["at"], limit: 60 }
+  const [[key, first]] = await db.in(rows).find({}, options).toArray()
+  const transaction = (body, given) =>
+    world.store.transaction(async (txn) => {
+      await txn.timestamp()
+      await db.in(rows).put(key, { ...first, at: 199 })
+      await txn.lock([rowKeyOf("rows", packKey(key))])
+      return body(txn)
+    }, given)
+  const read = (tx) => tx.in(rows).find({}, options).keys()
+  const keys = await world.process({}, { transaction }).transaction(read, { isolation: "snapshot" })
+  expect(keys).toEqual(await read(db))
+})
 
 test("a live query has the same pages", async () => {
   for await (const result of db.live(checkAll)) return expect(result).toBe("checked")
