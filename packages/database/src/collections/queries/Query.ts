@@ -35,8 +35,11 @@ export type Pages<Item> = AsyncIterable<ReadonlyArray<Item>>
  */
 export interface RowFinder {
   rows(limit: number): Pages<Listed>
-  /** `keys` and `count` do not read row values. They return undefined if an exact answer requires reading the rows. */
-  keys(limit: number): Promise<Pages<Keyed> | undefined>
+  /**
+   * `keys` and `count` do not read row values. They return undefined if an exact answer requires reading the rows. Only a
+   * count relies on the entries of an index on a path, in which release 0.2 can have left entries without a row.
+   */
+  keys(limit: number, isForCount?: boolean): Promise<Pages<Keyed> | undefined>
   count(limit: number): Promise<number | undefined>
   /** Returns the `total` of a page. Implemented by finders that apply `where` and `offset` themselves. */
   total?(): Promise<number>

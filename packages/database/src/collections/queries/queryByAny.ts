@@ -194,12 +194,12 @@ const rowsInIndex = async function* (opened: Opened, limit: number): Pages<Liste
 }
 
 const finderInIndex = (opened: Opened): Finder => {
-  const { collection, gaps, has, index, reverse, searches, view } = opened
+  const { collection, gaps, has, hasPaths, index, reverse, searches, view } = opened
   const rows = sharedRowsOf(collection)
   const isExact = gaps.size === 0
   const entries = { collection, range: tuplesWith(indexOf(collection, index.field)), index, reverse }
-  const keys: Finder["keys"] = async (limit) => {
-    const expired = isExact ? await expiredAhead(view, { ...entries, limit }) : undefined
+  const keys: Finder["keys"] = async (limit, isForCount = false) => {
+    const expired = isExact && (isForCount || !hasPaths) ? await expiredAhead(view, { ...entries, limit }) : undefined
     if (expired === undefined) return undefined
     return (async function* () {
       const merging = mergedEntries(opened, limit, expired)
@@ -207,8 +207,8 @@ const finderInIndex = (opened: Opened): Finder => {
         yield next.map((packed): Keyed => ({ key: join(rows, packed) }))
     })()
   }
-  const skip: Finder["skip"] = async (count) => {
-    const pages = await keys(count)
+  const skip = async (count: number, isForCount = false): ReturnType<Finder["skip"]> => {
+    const pages = await keys(count, isForCount)
     if (pages === undefined) return undefined
     const slices = new TimeSlices()
     let skipped = 0
@@ -228,7 +228,7 @@ const finderInIndex = (opened: Opened): Finder => {
     // Count by skipping over the keys. That is no slower than counting in the store if each value has one entry, or if
     // few keys are needed. It also counts a row once that is found under several elements of an array.
     if (index.isUnique || Number.isFinite(limit) || fieldsOf(index.field).some(hasElements))
-      return (await skip(limit))?.skipped
+      return (await skip(limit, true))?.skipped
     const ranges = searches.map((search) => entriesLeft(opened, search))
     let sum = 0
     for (let at = 0; at < ranges.length; at += requestsMax) {
