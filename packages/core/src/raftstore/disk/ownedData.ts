@@ -1,6 +1,7 @@
 import type { EngineService, KeyRange, WriteBatch } from "@reefkv/engine"
 import { compareBytes, type metapb, type RegionId } from "@reefkv/wire"
 import { dataFamiliesOf } from "./dataFamilies.ts"
+import { isProvenDamage, isSuspectRead } from "./unreadable.ts"
 
 /**
  * The range whose data an initialised peer may delete, because no other peer of this store owns a part of it. An uninitialised
@@ -37,12 +38,18 @@ export const unownedRanges = (engine: EngineService, regions: ReadonlyArray<meta
   return gaps.filter((gap) => hasData(engine, gap))
 }
 
+/** A block that cannot be read counts as data. It may be the very reason why its replica was removed. */
 const hasData = (engine: EngineService, range: KeyRange): boolean => {
   let found = false
-  for (const cf of dataFamiliesOf(engine)) {
-    engine.latest.scan(cf, { ...range, limit: 1, keyOnly: true }, () => {
-      found = true
-    })
+  try {
+    for (const cf of dataFamiliesOf(engine)) {
+      engine.latest.scan(cf, { ...range, limit: 1, keyOnly: true }, () => {
+        found = true
+      })
+    }
+  } catch (error) {
+    if (isProvenDamage(error) || isSuspectRead(error)) return true
+    throw error
   }
   return found
 }

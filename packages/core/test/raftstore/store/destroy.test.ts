@@ -3,7 +3,7 @@
  */
 
 import { expect, spyOn, test } from "bun:test"
-import type { EngineService } from "@reefkv/engine"
+import { damagedRange, type EngineService, unreadableRange } from "@reefkv/engine"
 import { MemoryDisk } from "@reefkv/engine-memory"
 import { Effect } from "effect"
 import { markGroupId } from "../../../src/raftstore/disk/mark.ts"
@@ -13,6 +13,7 @@ import { tombstoneFor } from "../support/messages.ts"
 import { localScheduler, startOneStore } from "../support/oneStore.ts"
 import { runTest } from "../support/run.ts"
 import { inLoop, peerOn, startThreeStores } from "../support/threeStores.ts"
+import { bytes } from "../support/values.ts"
 
 /** Twelve such values are too large to be deleted in the batch that writes the tombstone. */
 const value = "x".repeat(Math.ceil(inlineDeleteBytesMax / 8))
@@ -58,6 +59,48 @@ for (const crashes of [false, true]) {
         expect(raftLog.groups()).toEqual([markGroupId])
       })
     ))
+}
+
+const badBlock = { start: bytes("k0"), end: bytes("k1") }
+const badBlocks = [
+  ["a bad block", damagedRange("default", badBlock, "a flipped bit")],
+  ["an unreadable block", unreadableRange("default", badBlock, "EIO")]
+] as const
+
+for (const crashes of [false, true]) {
+  test.each(badBlocks)(`%s of a removed peer is deleted${crashes ? " at the next start" : ""}`, (_, error) =>
+    runTest(
+      Effect.gen(function* () {
+        const disk = new MemoryDisk()
+        const cluster = yield* localScheduler
+        let isRemoved = false
+        let intact: EngineService
+        // As with SQLite's blocks, even a scan of the keys fails until the rows are deleted.
+        const engine = (real: EngineService): EngineService => {
+          intact = real
+          const latest = Object.create(real.latest)
+          latest.scan = (cf, options, visit) => {
+            if (isRemoved && cf === "default" && real.latest.get(cf, badBlock.start) !== undefined) throw error
+            return real.latest.scan(cf, options, visit)
+          }
+          return { ...real, latest }
+        }
+        const onEvent = ({ type }) => {
+          if (type !== "RegionDestroyed") return
+          isRemoved = true
+          if (crashes) disk.crash()
+        }
+        const first = yield* startOneStore({ disk, cluster, engine, onEvent })
+        for (let i = 0; i < 12; i++) expect(yield* first.write(`k${i}`, value)).toBe("Written")
+        first.router.onRaftMessages([tombstoneFor(first.region("k"))])
+        yield* first.until("the peer is destroyed", () => isRemoved)
+        if (crashes) yield* Effect.exit(first.stopped)
+        const store = crashes ? yield* startOneStore({ disk, cluster, engine }) : first
+        yield* store.until("the deletion has ended", () => store.router.pending().get("garbageRanges") === 0)
+        expect([entriesOf(intact), store.state.phase]).toEqual([0, "running"])
+      })
+    )
+  )
 }
 
 test("a frozen peer without a leader asks sooner than others whether it was removed", () =>

@@ -176,8 +176,8 @@ export const clearRange = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns the n-th key of the range, or undefined if it has fewer keys. A failed read also returns undefined, so that
- * the caller deletes the rest of the range at once.
+ * Returns the n-th key of the range, or undefined if it has fewer keys. A failed read or a bad block also returns
+ * undefined, so that the caller deletes the rest of the range at once. That is how a damaged replica is removed.
  */
 const nthKey = (
   engine: EngineService,
@@ -193,4 +193,6 @@ const nthKey = (
       found += 1
     })
     return found < n ? undefined : last
-  }).pipe(Effect.catch((error) => (isFailedRead(error) ? Effect.undefined : Effect.fail(error))))
+  }).pipe(
+    Effect.catch((error) => (isFailedRead(error) || isProvenDamage(error) ? Effect.undefined : Effect.fail(error)))
+  )
