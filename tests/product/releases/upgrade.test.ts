@@ -1,7 +1,7 @@
 /** Who upgrades a directory, who does not, and who waits for it. */
 import { Database } from "bun:sqlite"
 import { expect, spyOn, test } from "bun:test"
-import { cpSync } from "node:fs"
+import { cpSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { openStage, upgradeDirectory } from "@reefkv/embedded/tools"
 import { directoryBytes } from "@reefkv/node/testing"
@@ -77,6 +77,13 @@ test("a store on another engine gets its higher format by the same step", async 
   expect(await Effect.runPromise(Effect.scoped(whileLocked))).toContain("has this directory open")
   expect(await ctl("upgrade", directory)).toContain("is upgraded")
   expect(await Bun.file(join(directory, "format")).text()).toBe("4\n")
+})
+
+test("a scheduler on RocksDB is upgraded even if it has no Raft log", async () => {
+  using files = await unpack("d6b86d60/cluster-rocksdb-killed")
+  const directory = join(files.directory, "scheduler")
+  rmSync(join(directory, "raft"), { recursive: true })
+  expect(await ctl("upgrade", directory)).toContain("is upgraded")
 })
 
 test("a restore that an earlier release has begun gets files that it can continue", async () => {

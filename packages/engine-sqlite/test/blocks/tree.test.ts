@@ -1,5 +1,6 @@
 /** The trees answer like a sorted map, with blocks so small that a few hundred rows make a deep tree. */
 import { afterEach, expect, test } from "bun:test"
+import { runInNewContext } from "node:vm"
 import { afterVersions, engineLimits, LayeredView, MemTable, type WriteOp } from "@reefkv/engine"
 import { seedOr, seedRange } from "../../../../scripts/testSeed.ts"
 import { blockLimits } from "../../src/blocks/Block.ts"
@@ -284,6 +285,21 @@ test("a cached leaf keeps its slot during a scan, whose visitor reads other leav
     return seen.push([text(row.key()), text(row.value())]) < 20
   })
   expect(seen).toEqual(rows.slice(0, 20))
+})
+
+test("blocks and long values may come from another realm, as under jest", () => {
+  Object.assign(blockLimits, { bytes: 300, valueBytes: 40 })
+  const trees = new Trees("default")
+  const rows: Rows = times(100, (i) => [name(i), "v".repeat(i % 2 === 0 ? 10 : 50)])
+  trees.write(rows.map(([key, value]) => trees.put(key, value)))
+  const [table, foreign] = [trees.table.copy(), runInNewContext("Uint8Array")]
+  table.read = (id) => foreign.from(trees.table.read(id))
+  table.readMany = (ids) => foreign.from(trees.table.readMany(ids))
+  const reader = readerOf(table)
+  expect(scanOf(reader, "default")).toEqual(rows)
+  const keys = rows.map(([key]) => bytes(key))
+  for (const values of [reader.getMany("default", keys), keys.map((key) => reader.get("default", key))])
+    expect(values.map((value) => text(value!))).toEqual(rows.map(([, value]) => value))
 })
 
 test("the largest value is stored", () => {
