@@ -29,7 +29,8 @@ const parts = {
   "database/format": ["wire"],
   "database/inspect": ["client", "database/format", "database/store/PageSize.ts", "database/store/read.ts", "wire"],
   database: ["client", "client/facade", "database/format", "database/inspect", "wire"],
-  sql: ["base/disk", "client", "client/facade", "database", "database/format", "database/inspect", "engine"],
+  // A kept copy is locked in the same way as the files of a store.
+  sql: ["base/disk", "client", "client/facade", "database", "database/format", "database/inspect", "engine", "engine-sqlite"],
   "backup/archive": ["base/disk", "wire"],
   backup: ["backup/archive", "base/checksum", "base/disk", "client", "client/facade", "embedded", "wire"],
   node: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "engine-sqlite", "rpc/grpc", "scheduler", "scheduler/group/GroupLinks.ts", "server", "server/config", "storage", "wire"],

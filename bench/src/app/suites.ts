@@ -62,7 +62,9 @@ const reads = [
   "admin-list",
   "sql-first",
   "sql",
-  "sql-filter"
+  "sql-filter",
+  "sql-search-build",
+  "sql-search-restart"
 ] as const
 const writes = ["insert", "insert-32", "update", "update-32", "checkout", "checkout-32", "hot-row-32"] as const
 

@@ -1,12 +1,12 @@
 import type { KvSnapshot } from "@reefkv/client"
-import { yieldToEventLoop } from "@reefkv/client"
 import { type Host, rowsOf, scanRows, tuplesWith } from "@reefkv/database"
 import { pageOf } from "./cells.ts"
 import { forgetContents } from "./contents.ts"
 import type { Table } from "./layout.ts"
 import type { Write } from "./SqlThread.ts"
+import { nextTurn } from "./turns.ts"
 
-/** Creates a table with the rows of a snapshot, and returns its next expiry. It stops as soon as `write` fails. */
+/** Gives a table exactly the rows of a snapshot, and returns its next expiry. It stops as soon as `write` fails. */
 export const buildTable = async (
   host: Host,
   table: Table,
@@ -22,6 +22,7 @@ export const buildTable = async (
   // The thread loads one page while this thread reads the next.
   let loading: Promise<void> | undefined
   for await (const rows of scanRows(snapshot, tuplesWith(rowsOf(name)), undefined)) {
+    await nextTurn(host)
     const page = await pageOf(host, table, rows)
     await loading
     loading = write("load", name, page)
@@ -29,8 +30,13 @@ export const buildTable = async (
     void Promise.allSettled([loading])
     count += rows.length
     onProgress?.(name, count)
-    await yieldToEventLoop()
+    await nextTurn(host)
   }
   await loading
   return write("finish", name)
+}
+
+/** Completes the search index of a built table. Each step goes to the end of the thread's queue, so queries go between. */
+export const buildSearch = async ({ layout }: Table, write: Write): Promise<void> => {
+  for (let isComplete = layout.search.length === 0; !isComplete;) isComplete = await write("extendSearch", layout.name)
 }

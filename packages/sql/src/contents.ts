@@ -33,7 +33,7 @@ const usualSpelling = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/
 
 const noteText = (contents: Contents, cell: Cell): void => {
   if (typeof cell !== "string") contents.hasOtherTime ||= typeof cell === "number" || typeof cell === "bigint"
-  else if (isoStart.test(cell)) {
+  else if (cell[4] === "-" && isoStart.test(cell)) {
     contents.hasIsoText = true
     contents.hasOtherSpelling ||= !usualSpelling.test(cell) && timestampOf(cell) !== undefined
   } else contents.hasOtherTime ||= /\d/.test(cell)

@@ -6,7 +6,7 @@ import { hold } from "@reefkv/client"
 import type { Database } from "@reefkv/database"
 import { errorIn, held } from "@reefkv/database"
 import { Binder } from "./Binder.ts"
-import { buildTable } from "./buildTable.ts"
+import { buildSearch, buildTable } from "./buildTable.ts"
 import { Calls } from "./Calls.ts"
 import { findHost } from "./host.ts"
 import { layoutsOf } from "./layout.ts"
@@ -51,7 +51,10 @@ export const copySnapshot = async (
     const timestamp = await snapshot.timestamp()
     await held(snapshot, async () => {
       await thread.write("open")
-      for (const table of all) await buildTable(host, table, snapshot, thread.write, onProgress)
+      for (const table of all) {
+        await buildTable(host, table, snapshot, thread.write, onProgress)
+        await buildSearch(table, thread.write)
+      }
     })
     return timestamp
   }

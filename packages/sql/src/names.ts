@@ -39,3 +39,7 @@ export const mentions = (sql: string, name: string): boolean => {
   if (!/^\w+$/.test(word)) return text.includes(word)
   return new RegExp(`\\b${word}(?:\\b|_search)`).test(text)
 }
+
+/** True if a statement that mentions the table may read its search table. */
+export const mentionsSearch = (sql: string, name: string): boolean =>
+  comparable(sql).includes(comparable(searchTableOf(name)))

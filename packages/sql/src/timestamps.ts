@@ -31,3 +31,19 @@ export const timestampOf = (text: string): Timestamp | undefined => {
   const utc = new Date(Date.parse(local) - offsetMs)
   return Number.isNaN(utc.getTime()) ? undefined : { iso: utc.toISOString(), finerDigits }
 }
+
+const dayMs = 86_400_000
+const twoDigits = Array.from({ length: 100 }, (_, n) => String(n).padStart(2, "0"))
+/** The text of recently used days, in slots that the number of the day chooses. */
+const days = new Array<readonly [day: number, text: string] | undefined>(4_096)
+
+/** Returns the same as `toISOString` for a valid time, several times faster. */
+export const isoOf = (ms: number): string => {
+  const day = Math.floor(ms / dayMs)
+  const slot = day & (days.length - 1)
+  if (days[slot]?.[0] !== day) days[slot] = [day, new Date(ms).toISOString().slice(0, -"00:00:00.000Z".length)]
+  const inDay = ms - day * dayMs
+  const seconds = (inDay / 1_000) | 0
+  const time = `${twoDigits[(seconds / 3_600) | 0]}:${twoDigits[((seconds / 60) | 0) % 60]}:${twoDigits[seconds % 60]}`
+  return `${days[slot]![1]}${time}.${twoDigits[((inDay % 1_000) / 10) | 0]}${inDay % 10}Z`
+}

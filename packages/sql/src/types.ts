@@ -47,6 +47,11 @@ export interface SqlResult {
 
 export interface SqlOptions {
   /**
+   * Keeps the copy, unencrypted, in this private directory. The next start compares each row with the database, and
+   * writes only the differences. By default the copy is temporary.
+   */
+  readonly directory?: string | undefined
+  /**
    * The timeout of a query in milliseconds, including its wait for a build. The default is the database's `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined
@@ -78,7 +83,7 @@ export interface Sql extends AsyncDisposable {
     statements: ReadonlyArray<SqlStatement>,
     options?: SqlCallOptions
   ): Promise<{ results: Array<SqlResult>; timestamp: bigint }>
-  /** Builds all tables ahead of the first query. It has no timeout unless `options` sets one. */
+  /** Builds all tables and search indexes ahead of the first query. It has no timeout unless `options` sets one. */
   ready(options?: SqlReadyOptions): Promise<void>
   /** Frees the copy, and fails waiting queries with `closed`. Closing the database does this too. */
   close(): Promise<void>

@@ -1,16 +1,28 @@
 /** What needs processes, files or much data. */
 import { afterAll, expect, test } from "bun:test"
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Effect, Exit, Scope } from "effect"
-import { huntTest } from "../../../scripts/sample.ts"
+import { huntTest, sampleOf } from "../../../scripts/sample.ts"
 import { startLocalCluster } from "../../node/src/index.ts"
 import { awaitCondition, quickStoreFlags } from "../../node/src/testing/index.ts"
 import { connect } from "../../reefkv/src/index.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { filesIn, makeCertificateSet } from "../../rpc/src/grpc/certificates/index.ts"
-import { compare, databases, failureOf, holdNext, items, many, others, patient, rowsOf } from "./setUp.ts"
+import {
+  compare,
+  compareSearch,
+  databases,
+  failureOf,
+  holdNext,
+  items,
+  many,
+  others,
+  patient,
+  rowsOf,
+  worded
+} from "./setUp.ts"
 
 const timeoutMs = 120_000
 const start = databases()
@@ -94,14 +106,79 @@ test(
   timeoutMs
 )
 
-test.skipIf(Bun.which("prlimit") === null)(
-  "a temporary file that cannot grow fails only SQL, until it can",
+test(
+  "a kept file survives a kill during its build, its search index or its comparison, and no other process shares it",
   async () => {
+    const directory = join(folder, "killed")
+    const { db } = await start()
+    await db.in(items).putMany(worded(2_500, 1))
+    const check = async () => {
+      await using sql = openSql(db, [{ collection: items, search: ["t"] }], { directory })
+      await compareSearch(db, sql, items)
+    }
+    const copies = () => readdirSync(directory).filter((name) => name.endsWith(".sqlite"))
+    const kills = [
+      ["load", true],
+      ["extendSearch", true],
+      ["load", false]
+    ]
+    for (const [method, isNew] of sampleOf(kills, (_, i) => i > 0)) {
+      if (isNew) rmSync(directory, { recursive: true, force: true })
+      await using child = spawn(`
+      import { cpSync } from "node:fs"
+      import { z } from ${JSON.stringify(Bun.resolveSync("zod", import.meta.dir))}
+      const typed = collection("items", { key: [Number], value: z.object({ n: z.int(), t: z.string() }) })
+      const db = await open(patient)
+      await db.in(typed).putMany(Array.from({ length: 2_400 }, (_, n) => [n, { n, t: n % 9 ? "green" : "red" }]))
+      const { prototype } = process.getBuiltinModule("node:worker_threads").Worker
+      const post = prototype.postMessage
+      let count = 0
+      prototype.postMessage = function (request) {
+        if (request[0] !== "${method}" || ++count < 2) return post.call(this, request)
+        // Reading the files would end a POSIX lock on them.
+        cpSync("killed", "killed-backup", { recursive: true })
+        console.log("held")
+      }
+      await openSql(db, [{ collection: typed, search: ["t"] }], { directory: "killed" }).ready()`)
+      await child.stdout.getReader().read()
+      if (!isNew) await check()
+      child.kill("SIGKILL")
+      await child.exited
+      await check()
+      expect(copies()).toHaveLength(isNew ? 1 : 2)
+    }
+  },
+  timeoutMs
+)
+
+test.skipIf(process.getuid?.() === 0 && Bun.which("setpriv") === null)(
+  "a directory without the permission to write is refused",
+  async () => {
+    mkdirSync(join(folder, "read-only"))
+    chmodSync(join(folder, "read-only"), 0o500)
+    // Root ignores permissions, unless it gives up its capabilities.
+    await using child = spawn(
+      `const db = await open(patient)
+      for (const directory of ["read-only", "read-only/new"]) await show(openSql(db, [items], { directory }), "select 1")`,
+      process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-all"] : []
+    )
+    const refusal = expect.stringMatching(/cannot keep the copy in .*read-only.*permission denied/)
+    expect(await linesOf(child)).toEqual([refusal, refusal])
+  },
+  timeoutMs
+)
+
+test.skipIf(Bun.which("prlimit") === null).each([
+  ["temporary", {}, /cannot write the copy.*temporary folder/],
+  ["kept", { directory: "full" }, /cannot write .*full.reefkv-sql.*free space/]
+])(
+  "a %s file that cannot grow fails only SQL, until it can",
+  async (_, options, message) => {
     await using child = spawn(
       `
     process.on("SIGXFSZ", () => {})
     const db = await open(patient)
-    const sql = openSql(db, [items])
+    const sql = openSql(db, [items], ${JSON.stringify(options)})
     for (let i = 0; i < 40; i++) await db.in(items).put(i, "x".repeat(500_000))
     await show(sql, "select count(*) from items")
     await db.in(items).delete(0)
@@ -109,7 +186,7 @@ test.skipIf(Bun.which("prlimit") === null)(
     await show(sql, "select count(*) from items")`,
       ["prlimit", "--fsize=1000000:"]
     )
-    expect(await linesOf(child)).toEqual([expect.stringMatching(/cannot write the copy.*temporary folder/), "39"])
+    expect(await linesOf(child)).toEqual([expect.stringMatching(message), "39"])
   },
   timeoutMs
 )
@@ -218,7 +295,12 @@ test(
     await using admin = await connect(schedulerAddress, { ...patient, tls: filesIn(folder, "admin") })
     await using db = await connect(schedulerAddress, { ...patient, tls: filesIn(folder, "reports") })
     for (const one of [items, others]) await admin.in(one).putMany(many(3))
-    const sql = openSql(db, [{ collection: items, search: ["t"] }, others])
+    const [tables, kept] = [[{ collection: items, search: ["t"] }, others], { directory: join(folder, "rights") }]
+    // The kept file has the rows of both collections.
+    const ofAdmin = openSql(admin, tables, kept)
+    await ofAdmin.ready()
+    await ofAdmin.close()
+    const sql = openSql(db, tables, kept)
     expect(await compare(db, sql, items)).toHaveLength(3)
     expect(await failureOf(sql`select * from others`)).toStartWith("denied")
     grant("others")

@@ -48,6 +48,23 @@ export const compare = async (db, sql, ...tables) => {
   return results.flatMap(({ rows }) => rows)
 }
 
+const colours = ["red", "green", "blue"]
+export const worded = (count, shift = 0) =>
+  Array.from({ length: count }, (_, n) => [n, { n, t: `${colours[(n + shift) % 3]} w${n}` }])
+
+/** Works like `compare`, and also checks that the search index finds exactly the rows that have each colour. */
+export const compareSearch = async (db, sql, table) => {
+  const rows = await compare(db, sql, table)
+  for (const word of colours) {
+    const found = await rowsOf(
+      sql,
+      `select r._key from ${table.name}_search('${word}') s left join ${table.name} r on r.rowid = s.rowid order by 1`
+    )
+    expect(found.flat()).toEqual(rows.filter(([, , t]) => t.includes(word)).map(([key]) => key))
+  }
+  return rows
+}
+
 /** Holds back the next request of this kind, as if the thread were busy with it. */
 export const holdNext = (method) =>
   new Promise((resolve) => {

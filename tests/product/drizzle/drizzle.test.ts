@@ -1,4 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { count, eq, gt, inArray, max, sql as raw, sum } from "drizzle-orm"
 import { z } from "zod"
 import { type DrizzleReader, drizzleOf, tablesOf } from "../../../packages/reefkv/src/drizzle.ts"
@@ -38,6 +41,7 @@ const mixed = collection("mixed", {
 })
 const mixedTable = { collection: mixed, columns: { at: "date", data: "any", secret: false } } as const
 
+const directory = mkdtempSync(join(tmpdir(), "reefkv-drizzle-"))
 let db: Database
 let sql: Sql
 let reader: DrizzleReader<typeof schema>
@@ -45,11 +49,14 @@ beforeAll(async () => {
   db = await open({ timeoutMs: 600_000 })
   await db.in(users).createMany([ada, { id: 2, name: "Bob" }])
   await db.in(orders).putMany(stored.map(({ _key, ...row }) => [[_key], row]))
-  sql = openSql(db, [users, orders, mixedTable])
+  sql = openSql(db, [users, orders, mixedTable], { directory })
   reader = drizzleOf(sql, { schema })
   await sql.ready()
 })
-afterAll(() => db.close())
+afterAll(async () => {
+  await db.close()
+  rmSync(directory, { recursive: true })
+})
 
 const failureOf = (query: Promise<unknown>) =>
   query.then(

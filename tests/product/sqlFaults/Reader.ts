@@ -14,10 +14,10 @@ export class Reader {
   private readonly count: Count
   private last: unknown
 
-  constructor(db: Database, version: typeof savings | typeof newSavings, count: Count) {
+  constructor(db: Database, version: typeof savings | typeof newSavings, count: Count, directory?: string) {
     this.db = db
     this.tables = [checking, version]
-    this.sql = openSql(db, [{ collection: checking, search: ["note"] }, version])
+    this.sql = openSql(db, [{ collection: checking, search: ["note"] }, version], { directory })
     this.count = count
   }
 

@@ -114,7 +114,9 @@ export const compareUnderFaults = async (plan: Plan): Promise<void> => {
     )
     await processes.startServers()
     await using db = await openPlace(processes.place, ({ type }) => type.startsWith("sql-") && count(type))
-    await using reader = new Reader(db, savings, count)
+    // A later round finds the kept copy of another database.
+    const kept = plan.nodes === 1 ? undefined : join(workplace.directory, "sql")
+    await using reader = new Reader(db, savings, count, kept)
     await reader.compare()
     if (typeof processes.place !== "string") await awaitReplicas(processes.place)
     count("restore")

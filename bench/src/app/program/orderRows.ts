@@ -247,6 +247,11 @@ export const reportBySql = async (task: Task): Promise<void> => {
     await meter.repeat("sql", { calls, callers: 1, call })
     await meter.repeat("sql-filter", { calls, callers: 1, call: async () => (await filter(highTotal)).length })
   }
+  for (const row of ["sql-search-build", "sql-search-restart"] as const) {
+    let isKept = task.rows.some((one) => one.startsWith("sql-search"))
+    const timing = await meter.time(row, 1, async () => (isKept &&= (await shop.startSearch?.()) === true))
+    if (isKept) meter.report(row, timing)
+  }
   await shop.close()
 }
 

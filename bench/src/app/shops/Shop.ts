@@ -54,6 +54,8 @@ export interface Shop {
   revenueByCity?(): Answer<ReadonlyArray<{ readonly count: number; readonly total: number }>>
   /** Returns undefined if the store has no SQL. Absent if the shop's own queries are SQL. */
   openSql?(): Promise<SqlQueries | undefined>
+  /** Opens a kept SQL copy with a search index, waits for it and closes it. Returns false if the package cannot keep one. */
+  startSearch?(): Promise<boolean>
   /** The newest 25 orders that pass the filters, and the number of all that do. Older checkouts lack it. */
   adminList?(filters: AdminFilters): ReturnType<Shop["page"]>
   insert(id: string, order: Order): Answer<unknown>

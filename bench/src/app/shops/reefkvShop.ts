@@ -94,6 +94,13 @@ export const reefkvShop = async (task: Task): Promise<OpenShop> => {
             .list()
             .groupBy(({ city }) => ({ city }), { sum: ["total"], sort: highestTotal })
       }),
+      startSearch: async () => {
+        const tables = [{ collection: orders, search: ["address", "note"] }]
+        const module = await importSql(task)
+        await using sql = ifSupported(() => module?.openSql(db, tables, { directory: `${task.dataDirectory}/sql` }))
+        await sql?.ready()
+        return sql !== undefined
+      },
       openSql: async () => {
         const sql = (await importSql(task))?.openSql(db, [orders], { timeoutMs: buildTimeoutMs })
         if (sql === undefined) return undefined

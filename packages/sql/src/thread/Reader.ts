@@ -7,6 +7,8 @@ import { functionOf } from "../rewrites.ts"
 import type { SqlResult } from "../types.ts"
 import { fromSqlite, toSqlite } from "./integers.ts"
 import { exceeds64Bits, refuseLargeInputs } from "./overflow.ts"
+import { refuseReads } from "./refuseReads.ts"
+import type { Statements } from "./Statements.ts"
 
 const preparedMax = 256
 /** Both limits apply to all results of a batch together. */
@@ -20,10 +22,15 @@ type Select = Statement<[ReadonlyArray<Cell>], Array<Cell>>
 export class Reader {
   private readonly db: Database
   private readonly layouts: ReadonlyArray<Layout>
+  private readonly own: Statements
+  private readonly unreadable: () => Array<string>
   private readonly prepared = new Map<string, Select>()
 
-  constructor(db: Database, layouts: ReadonlyArray<Layout>) {
+  constructor(own: Statements, layouts: ReadonlyArray<Layout>, unreadable: () => Array<string>) {
+    const { db } = own
     this.db = db
+    this.own = own
+    this.unreadable = unreadable
     this.layouts = layouts
     // As deterministic functions, they run once for a constant operand, and the comparison can use an index.
     for (const [name, convert] of Object.entries(conversions))
@@ -36,7 +43,7 @@ export class Reader {
     let rowCount = 0
     let bytes = 0
     return statements.map(({ params, sql }) => {
-      const statement = this.prepared.get(sql) ?? this.prepare(sql)
+      const statement = this.prepared.get(sql) ?? this.prepare({ params, sql })
       const rows: SqlResult["rows"] = []
       const withLargeFloats = new Set<number>()
       for (const row of statement.iterate(params.map(toSqlite))) {
@@ -59,7 +66,12 @@ export class Reader {
     })
   }
 
-  private prepare(sql: string): Select {
+  /** Must be called when a table becomes unreadable, because a statement is checked only when it is prepared. */
+  forgetStatements(): void {
+    this.prepared.clear()
+  }
+
+  private prepare({ params, sql }: BoundStatement): Select {
     let statement: Select
     try {
       statement = this.db.prepare(sql)
@@ -69,6 +81,7 @@ export class Reader {
     }
     // The first word is not enough, because a statement that begins with WITH can also write.
     if (!statement.readonly) throw new Error("only SELECT is allowed, and this statement writes")
+    refuseReads(this.own, { params: params.map(toSqlite), sql }, this.unreadable())
     if (this.prepared.size === preparedMax) this.prepared.clear()
     this.prepared.set(sql, statement.raw().safeIntegers())
     return statement
