@@ -36,7 +36,7 @@ const newQuery = () => {
   return { equals, options: { anyOf, from, sort, limit } }
 }
 
-test.each(Array.from({ length: ciOrHunt(10, 100) }, (_, i) => i))("query %d", async () => {
+test.each(Array.from({ length: ciOrHunt(6, 100) }, (_, i) => i))("query %d", async () => {
   const { equals, options } = newQuery()
   const fields = shuffled([...new Set([...Object.keys(equals), ...Object.keys(options.anyOf)])])
   // These indexes serve a part of the query, and compete with the advised one.

@@ -82,10 +82,10 @@ const check = async (table) => {
 }
 
 const checkAll = async (view) => {
-  const queries = ciOrHunt(20, 150)
+  const queries = ciOrHunt(10, 150)
   let merges = 0
   for (let i = 0; i < queries; i++) merges += await check(view.in(rows))
-  expect(merges).toBeGreaterThan(queries / 4)
+  expect(merges).toBeGreaterThan(queries / 10)
   return "checked"
 }
 

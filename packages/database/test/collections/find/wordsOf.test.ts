@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test"
 import { createHash } from "node:crypto"
 import { z } from "zod"
-import { virtualStore } from "../../../../tests/product/virtualStore.ts"
-import { collection, wordsOf } from "../../../reefkv/src/index.ts"
+import { virtualStore } from "../../../../../tests/product/virtualStore.ts"
+import { collection, wordsOf } from "../../../../reefkv/src/index.ts"
 import { frozenWords, hashOfAllWords } from "./allWords.ts"
 
 test.each([

@@ -1,5 +1,5 @@
 import type { createHash } from "node:crypto"
-import type { wordsOf } from "../../src/format/wordsOf.ts"
+import type { wordsOf } from "../../../src/collections/find/wordsOf.ts"
 
 /** Each code point stands after a letter, and before marks that are out of their canonical order. */
 export const hashOfAllWords = (split: typeof wordsOf, hash: ReturnType<typeof createHash>): string => {

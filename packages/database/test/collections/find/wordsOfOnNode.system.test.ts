@@ -7,7 +7,7 @@ test.skipIf(Bun.which("node") === null)(
   "Node gives the same words, also in a Turkish locale",
   async () => {
     const { outputs } = await Bun.build({
-      entrypoints: [join(import.meta.dir, "../../src/format/wordsOf.ts")],
+      entrypoints: [join(import.meta.dir, "../../../src/collections/find/wordsOf.ts")],
       target: "node"
     })
     const input = `${await outputs[0].text()}

@@ -1,11 +1,11 @@
 /**
  * Splits a text into the words of a search. Programs store these words and compare them with those of later queries, so
- * the rules must never change. They therefore use no property of the runtime's Unicode version. As in foldCase.ts, the
+ * the rules must never change. They therefore use no property of the runtime's Unicode version. As in format/foldCase.ts, the
  * runtime normalizes only characters of Unicode 14, whose normal forms Unicode guarantees to keep.
  */
 import { KvError } from "@reefkv/client"
-import { classOf, foldCase } from "./foldCase.ts"
-import { shown } from "./shown.ts"
+import { classOf, foldCase } from "../../format/foldCase.ts"
+import { shown } from "../../format/shown.ts"
 
 /**
  * The punctuation, symbols, spaces, controls, lone surrogates and private characters of Unicode 14 below U+10000, and the
