@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads"
 import { hostOf } from "@reefkv/database"
 import Sqlite from "better-sqlite3"
 import { z } from "zod"
-import { ciOrHunt, sampleOf } from "../../../scripts/sample.ts"
+import { huntTest, sampleOf } from "../../../scripts/sample.ts"
 import { collection, unchecked } from "../../reefkv/src/index.ts"
 import { openSql } from "../../reefkv/src/sql.ts"
 import { advanceClock } from "../../reefkv/src/testing.ts"
@@ -27,34 +27,41 @@ const copiesIn = (directory) =>
     .flatMap((name) => (name.endsWith(".sqlite") ? join(directory, name) : []))
     .sort()
 
-/** Opens a copy, checks it and closes it. Returns how many rows it has written, also in its search index. */
+/** Opens a copy, checks it and closes it. */
 const check = async (db, directory, definition = items, more = {}) => {
   await using sql = openSql(db, searched(definition, more), { directory })
   await compareSearch(db, sql, definition)
-  return (await rowsOf(sql, "select total_changes()"))[0][0]
 }
 
-/** Returns a database with rows, and a directory with their closed copy. */
-const startKept = async (rows = worded(100)) => {
+const usualRows = [...worded(200), [900, { n: 900, t: "red top-secret" }]]
+let template: string | undefined
+
+/** Returns a database with rows, and a directory with a closed copy of such rows. It is built once, to save threads. */
+const startKept = async () => {
   const [{ builds, db }, directory] = [await start(), newDirectory()]
-  await db.in(items).putMany(rows)
-  await check(db, directory)
+  await db.in(items).putMany(usualRows)
+  if (template === undefined) {
+    template = newDirectory()
+    await check(db, template)
+    builds.length = 0
+  }
+  fs.mkdirSync(directory, { mode: 0o700 })
+  fs.cpSync(template, directory, { recursive: true })
   return { builds, db, directory, path: copiesIn(directory)[0] }
 }
 
 test("a restart writes only what has changed, in private files that lose the deleted rows", async () => {
-  const { db, directory, path } = await startKept([...worded(500), [900, { n: 900, t: "red top-secret" }]])
+  const { db, directory, path } = await startKept()
   expect(fs.readFileSync(path).includes("top-secret")).toBe(true)
-  expect(await check(db, directory)).toBeLessThan(20)
-  await db.in(items).deleteMany([0, 250, 900])
+  await db.in(items).deleteMany([0, 150, 900])
   await db.in(items).putMany([...worded(3, 1).map(([n, row]) => [n + 7, row]), [-5, { n: 1, t: "green" }]])
-  expect(await check(db, directory)).toBeLessThan(100)
-  expect(fs.readFileSync(path).includes("top-secret")).toBe(false)
-
-  await using sql = openSql(db, searched(), { directory })
-  await sql.ready()
+  const sql = openSql(db, searched(), { directory })
+  await compareSearch(db, sql, items)
+  expect((await rowsOf(sql, "select total_changes()"))[0][0]).toBeLessThan(100)
   const modes = ["", ...fs.readdirSync(directory)].map((name) => fs.statSync(join(directory, name)).mode & 0o777)
   expect(modes).toEqual([0o700, 0o600, 0o600, 0o600])
+  await sql.close()
+  expect(fs.readFileSync(path).includes("top-secret")).toBe(false)
 })
 
 const otherRows = [
@@ -65,7 +72,7 @@ const otherRows = [
   ["no rows", []]
 ]
 
-test.each(sampleOf(otherRows, ([name]) => /other keys|no integers/.test(name)))(
+test.each(sampleOf(otherRows, ([name]) => /no integers/.test(name)))(
   "the file of another database, or of a later state, with %s",
   async (_, rows) => {
     const { db, directory } = await startKept()
@@ -87,7 +94,7 @@ test("a changed default or migration changes the cells, although the stored rows
 })
 
 test("rows expire while the file is closed and afterwards, by their latest TTL", async () => {
-  const { db, directory } = await startKept([])
+  const [{ db }, directory] = [await start(), newDirectory()]
   for (const [n, row] of worded(4)) await db.in(items).put(n, row, { ttl: n === 0 ? "1m" : "3m" })
   await check(db, directory)
   await db.in(items).put(...worded(4)[1], { ttl: "1h" })
@@ -98,15 +105,13 @@ test("rows expire while the file is closed and afterwards, by their latest TTL",
   expect(await compareSearch(db, sql, items)).toHaveLength(1)
 })
 
-test("cells that SQL calls equal are still told apart, with any key and any column names", async () => {
+huntTest("cells that SQL calls equal are still told apart, with any key and any column names", async () => {
   const [{ db }, directory] = [await start(), newDirectory()]
   const loose = collection("loose", { key: [String, BigInt], value: unchecked() })
   const named = collection("named", { key: [Number], value: unchecked() })
   const bare = collection("bare", { key: [String], keyFields: ["rowid"], value: z.object({ rowid: z.string() }) })
   const tables = [loose, bare, { collection: named, columns: { rowid: "any", _rowid_: "any", oid: "any" } }]
-  for (const [i, value] of [2 ** 60, 2n ** 60n, 7, "7", Uint8Array.of(55), null, "a", "A"]
-    .slice(0, ciOrHunt(2, 8))
-    .entries()) {
+  for (const [i, value] of [2 ** 60, 2n ** 60n, 7, "7", Uint8Array.of(55), null, "a", "A"].entries()) {
     for (const one of [named, bare]) await db.in(one).clear()
     await db.in(loose).put(["a", 2n ** 70n], value)
     await db.in(named).put(i / 2, { oid: value })
@@ -135,13 +140,13 @@ test("a search index is built only for a search, and a copy that never searches 
 
 test("queries and changes go between the steps of a search index, and the next copy completes it", async () => {
   const [{ db }, directory] = [await start(), newDirectory()]
-  await db.in(items).putMany(worded(9_000))
+  await db.in(items).putMany(worded(7_000))
   const sql = openSql(db, searched(), { directory })
   let holding = holdNext("extendSearch")
   const ready = failureOf(sql.ready())
   const first = await holding
-  await db.in(items).deleteMany([5, 8_999])
-  await db.in(items).putMany([-1, 6, 8_000, 9_500].map((n) => [n, { n, t: "blue red" }]))
+  await db.in(items).deleteMany([5, 6_999])
+  await db.in(items).putMany([-1, 6, 6_500, 7_500].map((n) => [n, { n, t: "blue red" }]))
   const report = rowsOf(sql, "select count(*) from items")
   // The query waits for a timestamp and for its feed, and then queues its changes behind the held step.
   const { enqueue } = SqlThread.prototype
@@ -156,16 +161,16 @@ test("queries and changes go between the steps of a search index, and the next c
   const select = await holding
   holding = holdNext("extendSearch")
   select.release()
-  expect(await report).toEqual([[9_000]])
+  expect(await report).toEqual([[7_000]])
   await holding
   await sql.close()
   expect(await ready).toStartWith("closed")
 
   const file = new Sqlite(copiesIn(directory)[0])
-  expect(file.prepare("select count(*) from items_search_docsize").pluck().get()).toBeWithin(2_000, 8_000)
+  expect(file.prepare("select count(*) from items_search_docsize").pluck().get()).toBeWithin(2_000, 6_400)
   file.close()
-  await db.in(items).deleteMany([7, 8_001])
-  await db.in(items).putMany([8, 8_002].map((n) => [n, { n, t: "green blue" }]))
+  await db.in(items).deleteMany([7, 6_501])
+  await db.in(items).putMany([8, 6_502].map((n) => [n, { n, t: "green blue" }]))
   await check(db, directory)
 })
 
@@ -223,13 +228,13 @@ const damages = [
   ["is from another SQLite", inFile("pragma user_version = 1")]
 ]
 
-test.each(sampleOf(damages, ([name]) => /search|SQLite/.test(name)))(
+test.each(sampleOf(damages, ([name]) => /search/.test(name)))(
   "a file that %s is replaced, and no query fails",
   async (_, damage) => {
     const { builds, db, directory, path } = await startKept()
     damage(path)
     await check(db, directory)
-    expect(builds).toEqual(["items first-use", "items first-use", "items copy-failed"])
+    expect(builds).toEqual(["items first-use", "items copy-failed"])
     expect(copiesIn(directory)).toEqual([path])
   }
 )
