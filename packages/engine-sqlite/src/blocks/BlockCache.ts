@@ -28,6 +28,8 @@ const isVersion = (block: Block, sum: number, generation: number): boolean =>
   block.sum === sum && block.generation <= generation && generation <= block.readAt
 
 export class BlockCache {
+  /** Called when `spareBytes` has fallen. */
+  onGrowth: (() => void) | undefined
   private readonly slotBytes = blockLimits.bytes
   private readonly sets: number
   private readonly leaves: Array<Block | undefined>
@@ -36,6 +38,7 @@ export class BlockCache {
   /** For each set of slots, the id that it has refused last. */
   private readonly refused: Float64Array
   private tries = 0
+  private usedSlots = 0
   private chunk = new Uint8Array(0)
   /** The blocks above the leaves, and leaves that are too long for a slot, oldest first. They keep their own bytes. */
   private readonly others = new Map<number, Block>()
@@ -47,6 +50,11 @@ export class BlockCache {
     this.ids = new Float64Array(ways * this.sets)
     this.refused = new Float64Array(this.sets)
     this.leaves = new Array<Block | undefined>(ways * this.sets).fill(undefined)
+  }
+
+  /** The memory of the slots that have never had a leaf. A store of long values has few leaves. */
+  get spareBytes(): number {
+    return (this.leaves.length - this.usedSlots) * (this.slotBytes + overheadBytes)
   }
 
   /** `generation` is that of the parent, or of the roots. */
@@ -122,6 +130,8 @@ export class BlockCache {
 
   private allocate(): Uint8Array {
     const { slotBytes } = this
+    this.usedSlots++
+    this.onGrowth?.()
     if (this.chunk.length === 0) this.chunk = new Uint8Array(Math.min(chunkSlots, this.leaves.length) * slotBytes)
     const bytes = this.chunk.subarray(0, slotBytes)
     this.chunk = this.chunk.subarray(slotBytes)

@@ -70,7 +70,10 @@ export interface SqliteOptions {
   readonly defersMark?: boolean
   /** Memory for recent log entries, which are read again for replication and apply. Default 4.5 MiB. */
   readonly entryCacheBytes?: number
-  /** Memory for locks and versions that transactional reads need (`CachedReads`). Default 9 MiB. */
+  /**
+   * Memory for locks and versions that transactional reads need (`CachedReads`). They get up to as much again while
+   * `blockCacheBytes` is not used up. Default 9 MiB.
+   */
   readonly versionCacheBytes?: number
   /** Page cache of the worker thread, which reads and writes pages in key order. Default 1.5 MiB. */
   readonly workerCacheBytes?: number

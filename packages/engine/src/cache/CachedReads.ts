@@ -88,6 +88,11 @@ export class CachedReads implements ReadView {
     this.filterBytes = sizes.filterBytes
   }
 
+  /** Changes `versionBytes`. It may be called during a read. */
+  resizeVersions(bytes: number): void {
+    this.versions.resize(bytes)
+  }
+
   /**
    * Updates the cache with a batch. Call it as soon as the batch is visible in the latest state, before anything else
    * runs.

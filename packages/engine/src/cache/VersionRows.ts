@@ -77,7 +77,7 @@ const memoryOf = ({ derived, key, rows }: KnownVersions): number => {
 }
 
 export class VersionRows {
-  private readonly bytesMax: number
+  private bytesMax: number
   /**
    * The two generations of the cache, by the hash of the key. Of two keys with the same hash, the later one is kept.
    * When the memory is full, the keys in `older` are evicted one by one, except those that are used meanwhile. When
@@ -96,6 +96,11 @@ export class VersionRows {
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax
+  }
+
+  resize(bytesMax: number): void {
+    this.bytesMax = bytesMax
+    this.makeRoom()
   }
 
   /**
