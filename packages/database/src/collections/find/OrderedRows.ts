@@ -17,7 +17,7 @@ import { equalTo, rowTestOf } from "./conditions.ts"
 import { mergeRanges } from "./mergeRanges.ts"
 import type { OpenFind } from "./OpenFind.ts"
 import { Positions, positionOf } from "./Positions.ts"
-import { type IndexColumn, ignoresCase, type Order, type Source, sourceOf } from "./Source.ts"
+import { fixedValueOf, type IndexColumn, ignoresCase, type Order, type Source, sourceOf } from "./Source.ts"
 import type { SourceReader } from "./SourceReader.ts"
 import { Ties } from "./Ties.ts"
 import type { Trial } from "./Trial.ts"
@@ -254,11 +254,15 @@ export class OrderedRows {
   private async *merge(source: Source, givesUp?: GiveUp): AsyncGenerator<ReadonlyArray<Listed>, boolean> {
     const { after, reader, terms } = this
     const { path, ranges = [] } = source
+    // An order passes over the columns that a condition fixes. If the range does not serve that condition, only the rows
+    // that pass its test are in order.
+    const isOrderedByTest = ({ conditions, residual }: Source): boolean =>
+      residual.some(({ field }) => path.columns.includes(field) && fixedValueOf(conditions, terms, field) !== undefined)
     // A locked row can be out of order in its range, and a range that resumed after it would skip rows.
     if (reader.mayHaveNewerRows) return yield* this.group({ ...source, order: undefined })
     // Test the rows after the merge, so that a range without matches is read only as far as the page reaches. That needs the
     // sort values of rows that do not match, which is safe only for the values of an index: other terms can throw.
-    const testsLate = terms.every(({ on }) => path.columns.includes(on as string))
+    const testsLate = terms.every(({ on }) => path.columns.includes(on as string)) && !ranges.some(isOrderedByTest)
     const test = testsLate ? this.testOf(source) : undefined
     const selection = { ...this.selection, offset: 0, limit: unlimited }
     // Each range begins with twice its even share of the rows.
