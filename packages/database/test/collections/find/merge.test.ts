@@ -154,6 +154,56 @@ test("a sort function gets only the matching rows", async () => {
   expect(await list.keys()).toHaveLength(25)
 })
 
+const tickets = collection("tickets", {
+  key: [Number, Number],
+  keyFields: ["org", "id"],
+  value: unchecked(),
+  index: [["status", "rank", "level"], { on: ["agent", "status", "rank"], ignoreCaseIn: ["agent"] }]
+})
+const newTicket = (_, id) => {
+  const agent = pick(["Ann", "ANN", "ann", "Bob"])
+  return { org: random(3), id, status: random(3), rank: random(5), level: random(3), agent }
+}
+
+test.each([
+  ["a later field of the index", { level: [1], status: [0, 1] }, ["rank"]],
+  ["a sorted field of the index", { level: [1], status: [0, 1] }, ["level", "rank"]],
+  ["one spelling", { agent: ["Ann"], status: [0, 1] }, ["agent", "rank"]],
+  ["a spelling for each range", { agent: ["Ann", "ANN"], status: [0, 1] }, [down("agent"), down("rank")]]
+])("a merge keeps the order if a condition that no range serves fixes %s", async (_, anyOf, sort) => {
+  const table = db.in(tickets)
+  if ((await table.count()) === 0) await table.createMany(some(400, newTicket))
+  const where = (row) => Object.keys(anyOf).every((on) => anyOf[on].includes(row[on]))
+  const expected = await table.list({ where, sort }).keys()
+  // A transaction does not count, so it keeps the merge although a sort of so few rows would be cheaper.
+  await db.transaction(async (tx) => {
+    const find = (window) => tx.in(tickets).find({}, { anyOf, sort, ...window })
+    expect((await find({ limit: 5 }).explain()).page).toStartWith("merge")
+    const found = []
+    let cursor: string | undefined
+    do {
+      const page = await find({ limit: 5, cursor }).page()
+      found.push(...page.rows.map(([key]) => key))
+      cursor = page.cursor
+    } while (cursor !== undefined && found.length <= expected.length)
+    expect(found).toEqual(expected)
+  })
+})
+
+test.each([
+  ["the key", ["team", "id"]],
+  ["the row", undefined]
+])("ranges that differ only in case have each row once, with the spelling in %s", async (name, keyFields) => {
+  const index = [{ on: ["team", "status"], ignoreCaseIn: ["team"] }]
+  const table = db.in(collection(name, { key: [String, Number], keyFields, value: unchecked(), index }))
+  const teams = ["red", "RED", "Red", "blue"]
+  const rowOf = (_, id) => ({ team: teams[id % 4], id, status: id % 15 })
+  await table.putMany(some(120, rowOf).map((row) => [[row.team, row.id], row]))
+  const list = table.find({}, { anyOf: { team: ["red", "RED"], status: [0, 1] } })
+  expect((await list.explain()).total).toContain("at 4 values")
+  expect(await list.count()).toBe(8)
+})
+
 test("more than 16 ranges are not merged", async () => {
   const planOf = async (length) => {
     const anyOf = { status: some(length, (_, i) => i) }
