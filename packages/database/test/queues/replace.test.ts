@@ -143,6 +143,30 @@ test("a job that fails is retried until its replacement is due", async () => {
   expect([log, await rows()]).toEqual([["old", "end", "old", "end", "new"], []])
 })
 
+const loops = {
+  "fails and holds its group": [setbacks.fails, { retry: "1h", keepOrder: true }],
+  "fails and is retried soon": [setbacks.fails, { retry: "1ms", attempts: 100 }],
+  "polls by postponing": [(job) => job.postpone("300ms"), {}]
+}
+
+test.each(inLanes(loops))("a job that %s does not run again when its replacement is due: %j", async (way, lane) => {
+  const [end, options] = loops[way]
+  const [log, { jobs }] = [logged((job) => pause(100).then(() => end(job)), options), start()]
+  await jobs.send("old", { id: "x", ...lane })
+  await pause(50)
+  await jobs.send("new", { ...timer, ...lane })
+  await pause(1_200)
+  expect([log, await rows()]).toEqual([["old", "end", "new"], []])
+})
+
+test("an ordinary successor does not take the retry of its job", async () => {
+  const sendAndFail = (job) => job.attempt === 1 && job.again("successor", { delay: "1s" }).then(setbacks.fails)
+  const [log, { jobs }] = [logged(async (job) => sendAndFail(job), { retry: "2s" }), start()]
+  await jobs.send("old", { id: "x" })
+  await pause(2_200)
+  expect([log, await rows()]).toEqual([["old", "end", "successor", "old", "end"], []])
+})
+
 const rearms = {
   again: (job) => job.again("own", { replace: true, delay: "1s" }),
   send: (_, { jobs }) => jobs.send("own", { ...timer, delay: "1s" }),

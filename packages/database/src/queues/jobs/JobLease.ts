@@ -30,7 +30,7 @@ import { later } from "../../format/timestamps.ts"
 import type { Clock } from "../../time/Clock.ts"
 import { callsOf, type Messages, type QueueTables, type QueueTransaction, type Transact } from "../definitions/queue.ts"
 import { alone, inLine } from "../sending/callOrder.ts"
-import { delayFollower } from "../sending/followers.ts"
+import { delayFollower, dropIfReplaced } from "../sending/followers.ts"
 import { clockOffsetOf } from "../stored/clockOffsetOf.ts"
 import { DueRows } from "../stored/DueRows.ts"
 import { type Due, noteDate, timeOfDate } from "../stored/givenDates.ts"
@@ -234,6 +234,7 @@ export class JobLease {
       await Promise.all([rows.messages.delete(...own), rows.messages.put(key, message)])
       await rows.put([[key, message]])
       if (date !== undefined) await noteDate(rows, key, date)
+      await dropIfReplaced(rows, [key, message])
     }
     return tx === undefined ? this.transact(putBack) : this.changeIn(tx, putBack)
   }
@@ -288,6 +289,7 @@ export class JobLease {
     return this.move(async (rows) => {
       const key = queueKeys.waiting(await rows.msAfter(delayMs), this.serial)
       await rows.put([[key, { ...without(this.asStored(message), "lease"), hasPlace: true }]])
+      await dropIfReplaced(rows, [key, message])
     })
   }
 

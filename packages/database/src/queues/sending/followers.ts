@@ -14,7 +14,8 @@
  * A *replacement*, which `replace` sends, is never dropped, and only a call that asks for it deletes it. So it is not
  * stored as a follower, whose place `job.again` would take. It is stored as the successor of the running jobs: it has the
  * claim, which lists them as `earlier`, so their `again` sends nothing, also in 0.14. A take lets it wait while they run,
- * and deletes their retries when it starts. A consumer of 0.14 just starts it on time.
+ * and deletes their retries when it starts. A job that would run again after the replacement's time deletes its own
+ * message, because it could otherwise keep the replacement waiting forever. A consumer of 0.14 just starts it on time.
  *
  * A queue can still hold followers whose claim a consumer of 0.13 has rewritten or deleted. `mayStart` repairs that.
  */
@@ -144,6 +145,15 @@ const mayReplace = async (rows: QueueRows, stored: Stored, earlier: ReadonlyArra
   }
   for (const job of jobs) await remove(rows, job)
   return true
+}
+
+/** Deletes a message that its job has just put back for a retry or a postponement, if its replacement is due by then. */
+export const dropIfReplaced = async (rows: QueueRows, [key, { id }]: Stored): Promise<void> => {
+  const claim = id === undefined ? undefined : await rows.claims.get(...queueKeys.id(id))
+  if (!claim?.earlier?.some((serial) => isSame(serial, serialOf(key)))) return
+  // Unlike a replacement, a successor has no `followsAtMs`.
+  const replacedAtMs = (await rows.peek(claim.serial))?.[1].followsAtMs
+  if (replacedAtMs !== undefined && replacedAtMs <= key[1]) await remove(rows, await rows.peek(serialOf(key)))
 }
 
 /** Keeps the follower of a job from becoming due during the lease that the job has just renewed. */
