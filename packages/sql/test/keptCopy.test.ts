@@ -98,11 +98,13 @@ test("rows expire while the file is closed and afterwards, by their latest TTL",
   for (const [n, row] of worded(4)) await db.in(items).put(n, row, { ttl: n === 0 ? "1m" : "3m" })
   await check(db, directory)
   await db.in(items).put(...worded(4)[1], { ttl: "1h" })
+  await db.in(items).delete(2)
+  await db.in(items).put(...worded(4)[2])
   advanceClock(db, "2m")
   await using sql = openSql(db, searched(), { directory })
   expect(await compareSearch(db, sql, items)).toHaveLength(3)
   advanceClock(db, "2m")
-  expect(await compareSearch(db, sql, items)).toHaveLength(1)
+  expect(await compareSearch(db, sql, items)).toHaveLength(2)
 })
 
 huntTest("cells that SQL calls equal are still told apart, with any key and any column names", async () => {
@@ -145,7 +147,8 @@ test("queries and changes go between the steps of a search index, and the next c
   let holding = holdNext("extendSearch")
   const ready = failureOf(sql.ready())
   const first = await holding
-  await db.in(items).deleteMany([5, 6_999])
+  // The held step ends with row 2,048.
+  await db.in(items).deleteMany([5, 2_048, 6_999])
   await db.in(items).putMany([-1, 6, 6_500, 7_500].map((n) => [n, { n, t: "blue red" }]))
   const report = rowsOf(sql, "select count(*) from items")
   // The query waits for a timestamp and for its feed, and then queues its changes behind the held step.
@@ -161,7 +164,7 @@ test("queries and changes go between the steps of a search index, and the next c
   const select = await holding
   holding = holdNext("extendSearch")
   select.release()
-  expect(await report).toEqual([[7_000]])
+  expect(await report).toEqual([[6_999]])
   await holding
   await sql.close()
   expect(await ready).toStartWith("closed")

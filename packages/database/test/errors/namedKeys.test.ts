@@ -5,6 +5,7 @@ import { printable, terminalLine } from "@reefkv/wire"
 import * as fc from "fast-check"
 import { virtualStore } from "../../../../tests/product/virtualStore.ts"
 import { collection, KvError, unchecked } from "../../../reefkv/src/index.ts"
+import { namesForKeeps } from "../../src/collections/definitions/references.ts"
 import { namedText } from "../../src/errors/namedKeys.ts"
 import { listenerOf } from "../../src/events/events.ts"
 import { packKey } from "../../src/format/key.ts"
@@ -88,4 +89,10 @@ test("an error about keeps names the field that it lacks", () => {
       migrations: [{ up: same, down: same, keeps: ["org"] }]
     })
   expect(define).toThrow('needs "user" in keeps of migration 1')
+  const { migrations } = collection("tickets", {
+    key: [Number],
+    value: unchecked(),
+    migrations: [{ up: same, down: same, keeps: ["org"] }, { rename: { user: "owner" } }]
+  })
+  expect(namesForKeeps(migrations, 0, ["org", "owner"])).toBe('"user"')
 })

@@ -5,7 +5,7 @@ import { ciOrHunt, sampleOf } from "../../../../scripts/sample.ts"
 import { UnrecoverableError } from "../../../reefkv/src/index.ts"
 import { jobWorld, never, none, work } from "./jobWorld.ts"
 
-const { nowMs, pause, rows, start } = jobWorld()
+const { nowMs, pause, rows, start, world } = jobWorld()
 
 const lanes = [{}, { priority: 2 }, { group: "g" }]
 const timer = { id: "x", replace: true }
@@ -143,6 +143,18 @@ test("a job that fails is retried until its replacement is due", async () => {
   expect([log, await rows()]).toEqual([["old", "end", "old", "end", "new"], []])
 })
 
+test("a retry that is due together with its replacement does not run beside it", async () => {
+  const [log, { jobs }] = [logged(() => pause(100).then(setbacks.fails), { retry: "500ms" }), start()]
+  await jobs.send("old", { id: "x" })
+  await pause(50)
+  await jobs.send("new", { ...timer, delay: "1s" })
+  await jobs.pause()
+  await pause(1_100)
+  await jobs.resume()
+  await pause(2_500)
+  expect([log, await rows()]).toEqual([["old", "end", "old", "end", "new"], []])
+})
+
 const loops = {
   "fails and holds its group": [setbacks.fails, { retry: "1h", keepOrder: true }],
   "fails and is retried soon": [setbacks.fails, { retry: "1ms", attempts: 100 }],
@@ -190,6 +202,28 @@ test.each(inLanes(rearms))("a handler re-arms its timer with %s, in place of a r
   await own.jobs.send("outside", { ...timer, ...lane })
   await pause(1_200)
   expect([seen, await rows()]).toEqual([["old", result(true, false), "own"], []])
+})
+
+test("a handler that re-arms its timer after its lease keeps its message, and passes on keepId", async () => {
+  const [{ db, jobs }, seen] = [start(), []]
+  let isCutOff = false
+  const transaction = (...args) =>
+    isCutOff ? Promise.reject(new Error("cut off")) : world().store.transaction(...args)
+  const handle = async (job) => {
+    seen.push(job.value)
+    if (job.value !== "old") return
+    isCutOff = true
+    await pause(1_500)
+    seen.push(await db.transaction((tx) => job.again("own", { replace: true }, tx).finally(() => job.done(tx))))
+    isCutOff = false
+  }
+  const worker = world().process({ onEvent: () => {} }, { transaction })
+  worker.in(work).consume(handle, { lease: "1s" })
+  await jobs.send("old", { id: "x", keepId: "1d" })
+  await pause(4_000)
+  await jobs.send("duplicate", { id: "x" })
+  await pause(200)
+  expect(seen).toEqual(["old", result(false, false), "own"])
 })
 
 const step = fc.record({

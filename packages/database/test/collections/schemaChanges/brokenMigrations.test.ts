@@ -259,3 +259,19 @@ describe("a reversible migration", () => {
     expect(await world.process().in(older).get("tea")).toEqual({ name: "tea", price: "4,50", shelf: "top" })
   })
 })
+
+test("a migrated value that is too long for a new index is refused by the backfill, and reported by a check", async () => {
+  await using world = await shop()
+  const { db } = world
+  const labelled = (label) =>
+    products({
+      value: unchecked(),
+      index: ["label"],
+      migrations: [(row) => (row.name === "tea" ? { ...row, ...label } : row)]
+    })
+  const tooLong = labelled({ label: "x".repeat(5_000) })
+  await expect(db.indexed(tooLong)).rejects.toMatchObject({ name: "CollectionError", key: ["tea"] })
+  // This leaves the index as 0.14 did: complete, but without the row.
+  await db.indexed(labelled({}))
+  expect((await db.checkIndexes(tooLong)).examples).toMatchObject([{ type: "invalid", key: ["tea"] }])
+})
