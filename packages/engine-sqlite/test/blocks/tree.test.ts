@@ -165,6 +165,18 @@ test("a count beside a memtable reads the changed leaves in batches, and only th
   expect(table.statements).toBeLessThan(8)
 })
 
+test("a count stops at its limit, also in a leaf to which a memtable adds keys", () => {
+  Object.assign(blockLimits, { bytes: 300, valueBytes: 40 })
+  const [trees, memtable] = [new Trees("write"), new MemTable()]
+  const put = (i: number) => trees.put(name(i) + "\xff".repeat(8), "P")
+  trees.write(times(60, (i) => put(2 * i)))
+  memtable.write(times(60, (i) => put(2 * i + 1)) as Array<WriteOp>)
+  const view = new LayeredView(() => [memtable.families], readerOf(trees.table))
+  const options = { start: none, end: none, ts: new Uint8Array(8), rowsMax: 1e9 }
+  for (let countMax = 1; countMax < 120; countMax++)
+    expect(view.countLive({ ...options, countMax })).toMatchObject({ count: countMax, rest: bytes(name(countMax)) })
+})
+
 test("a read of many keys fetches their leaves together, and a full cache admits a leaf at its second read", () => {
   const trees = new Trees("default")
   trees.write(times(6_000, (i) => trees.put(name(i), order(i))))

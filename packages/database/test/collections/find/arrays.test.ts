@@ -93,6 +93,13 @@ test("allOf takes the words of a long query", async () => {
   expect(await find({}, { allOf: { "tags[]": ["W1", "w2"] }, ignoreCase: ["tags[]"] }).delete()).toBe(1)
 })
 
+test("allOf that ignores case counts two spellings of an element as one", async () => {
+  await db.in(posts).put(2_000, { ...postOf(0)[1], tags: ["longest", "tea", "TEA"] })
+  const list = (tags) => find({}, { allOf: { "tags[]": tags }, ignoreCase: ["tags[]"] })
+  expect(await list(["longest", "tea", "jam"]).count()).toBe(0)
+  expect(await list(["longest", "Tea"]).delete()).toBe(1)
+})
+
 test("an empty allOf matches every row, so a write refuses it", async () => {
   for (const [tags, problem] of [
     [[], "is empty"],

@@ -109,7 +109,13 @@ test("a transaction that has locked a row newer than its entries gets that row a
       await txn.lock([rowKeyOf("rows", packKey(key))])
       return body(txn)
     }, given)
-  const read = (tx) => tx.in(rows).find({}, options).keys()
+  // With a filter, the page needs several rounds of each range.
+  const where = ({ id }) => id % 3 === first.id % 3
+  const read = (tx) =>
+    tx
+      .in(rows)
+      .find({}, { ...options, where, limit: 20 })
+      .keys()
   const keys = await world.process({}, { transaction }).transaction(read, { isolation: "snapshot" })
   expect(keys).toEqual(await read(db))
 })
@@ -166,11 +172,12 @@ const newTicket = (_, id) => {
 }
 
 test.each([
-  ["a later field of the index", { level: [1], status: [0, 1] }, ["rank"]],
-  ["a sorted field of the index", { level: [1], status: [0, 1] }, ["level", "rank"]],
-  ["one spelling", { agent: ["Ann"], status: [0, 1] }, ["agent", "rank"]],
+  ["a sort by the list's field after one that the index lacks", { status: [0, 1] }, ["rank", "agent", "status"]],
+  ["an equality on a later field of the index", { level: [1], status: [0, 1] }, ["rank"]],
+  ["an equality on a sorted field of the index", { level: [1], status: [0, 1] }, ["level", "rank"]],
+  ["one spelling in an index that ignores case", { agent: ["Ann"], status: [0, 1] }, ["agent", "rank"]],
   ["a spelling for each range", { agent: ["Ann", "ANN"], status: [0, 1] }, [down("agent"), down("rank")]]
-])("a merge keeps the order if a condition that no range serves fixes %s", async (_, anyOf, sort) => {
+])("a merge keeps the order with %s", async (_, anyOf, sort) => {
   const table = db.in(tickets)
   if ((await table.count()) === 0) await table.createMany(some(400, newTicket))
   const where = (row) => Object.keys(anyOf).every((on) => anyOf[on].includes(row[on]))
