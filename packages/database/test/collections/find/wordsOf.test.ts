@@ -14,6 +14,7 @@ test.each([
   ["كَتَبَ أحمد שָׁלוֹם", "كتب احمد שלום"],
   ["Donau\u00addampfer love❤️you😀too\ud800", "donaudampfer love you too"],
   ["किताब कुल", "किताब कुल"],
+  ["क्\u200dष word\u2060joiner", "क्ष wordjoiner"],
   ["緑茶でiPhone ﾊﾞｽ", "緑 緑茶 茶 茶で で iphone バ バス ス"],
   [`한국어를 ${"한국".normalize("NFD")}`, "한국어를 한국"],
   ["z".repeat(70), `${"z".repeat(32)} zzzzzz`],
