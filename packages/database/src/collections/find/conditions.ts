@@ -155,8 +155,12 @@ const narrow = (definition: AnyCollection, condition: Condition, operator: Opera
       const part = checked(value)
       if (allows(condition, part)) values.set(idOf([part]), part)
     }
-    if (values.size === 0 && count > 0 && condition.values?.size !== 0 && hasElements(field))
-      throw wrong("no single element can meet all conditions on this array. To require several elements, use allOf")
+    // Bounds that exclude a whole list are an ordinary filter. Any other contradiction looks like a search for two elements.
+    const seeksAnother = condition.values === undefined ? listed !== given : condition.values.size > 0
+    if (values.size === 0 && count > 0 && seeksAnother && hasElements(field)) {
+      const remedy = "Use allOf to require several elements, or compare the values before the call"
+      throw wrong(`no single element can meet all conditions on this array. ${remedy}`)
+    }
     condition.values = values
   }
 }

@@ -113,9 +113,9 @@ test("an empty allOf matches every row, so a write refuses it", async () => {
 })
 
 test.each([
-  [{ "tags[]": "odd" }, { anyOf: { "tags[]": ["few"] } }, "use allOf"],
-  [{ "tags[]": "odd" }, { optional: { "tags[]": "few" } }, "use allOf"],
-  [{ "tags[]": "odd" }, { startsWith: { "tags[]": "f" } }, "use allOf"],
+  [{ "tags[]": "odd" }, { anyOf: { "tags[]": ["few"] } }, "Use allOf"],
+  [{ "tags[]": "odd" }, { optional: { "tags[]": "few" } }, "Use allOf"],
+  [{ "tags[]": "odd" }, { startsWith: { "tags[]": "f" } }, "Use allOf"],
   [{}, { allOf: { tags: ["odd"] } }, '"tags[]"'],
   [{}, { allOf: { "tags[]": "odd" } }, "expected an array or a Set"],
   [{}, { allOf: { "tags[]": [1] } }, "the schema has the type string"]
@@ -125,4 +125,8 @@ test.each([
 
 test("an empty anyOf beside another condition on the array matches no row", async () => {
   expect(await find({ "tags[]": "odd" }, { anyOf: { "tags[]": [] } }).count()).toBe(0)
+})
+
+test("bounds that exclude all values of anyOf match no row", async () => {
+  expect(await find({}, { anyOf: { "tags[]": ["odd"] }, startsWith: { "tags[]": "f" } }).count()).toBe(0)
 })
