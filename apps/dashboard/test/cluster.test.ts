@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test"
 import type { ClusterState, EventRow, RegionRow } from "@reefkv/server"
 import { asSeen } from "../src/page/state/asSeen.ts"
-import { applyMessage, OTHER_EVENTS_MAX, positionOf, positionOfKey } from "../src/page/state/cluster.ts"
+import { applyMessage, EVENTS_OF_TOPIC_MAX, positionOf, positionOfKey } from "../src/page/state/cluster.ts"
 import { compareKeys } from "../src/page/state/keyText.ts"
 import { worldOf } from "./fake/scenarios.ts"
 
@@ -103,7 +103,7 @@ test("events are kept up to a limit, and transactions do not displace others", (
   const many = Array.from({ length: 5000 }, (_, i) => (i === 0 ? event(1) : { ...event(i + 1), transaction }))
   const next = applyMessage({ ...state, events: [] }, { type: "change", change: { nowMs: 0, events: many } })!
   expect(next.events[0]?.id).toBe(1)
-  expect(next.events.length).toBeLessThan(OTHER_EVENTS_MAX)
+  expect(next.events.length).toBe(EVENTS_OF_TOPIC_MAX + 1)
   const repeated = applyMessage(next, { type: "change", change: { nowMs: 0, events: many.slice(-5) } })!
   expect(repeated.events).toEqual(next.events)
 })

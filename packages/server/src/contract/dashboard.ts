@@ -169,6 +169,11 @@ export interface EventRow {
   /** The type of the event: `LeaderElected`, `SplitAsked`, `OperatorStarted`, `TransactionStep` … */
   readonly type: string
   readonly level: "debug" | "info" | "warning" | "error"
+  /**
+   * Each topic keeps its own newest events, so that a busy topic does not displace a quiet one. `routine` is periodic
+   * work, such as a check that finds nothing to split. Absent for all other events, and in those of a store of 0.14.
+   */
+  readonly topic?: "split" | "merge" | "leader" | "operator" | "transaction" | "routine"
   /** One line for people. */
   readonly text: string
   /** 0 if the event is not of one region, or not of one store. */

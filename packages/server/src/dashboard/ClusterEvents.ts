@@ -13,7 +13,7 @@ import { makeFirstReport } from "../events/firstReport.ts"
 
 /** How long an event is held for sorting. This is longer than a store buffers events before it sends them. */
 export const holdMs = 150
-/** The most events that may wait for the next update of the pages. Beyond that, the oldest are dropped. */
+/** The most events of one topic that may wait for the next update of the pages. Beyond that, the oldest are dropped. */
 const waitingMax = 4_096
 
 interface Waiting {
@@ -26,17 +26,27 @@ export class ClusterEvents {
   private readonly nowMs: () => number
   private readonly isFirstReport = makeFirstReport()
   private waiting: Array<Waiting> = []
+  private readonly waitingByTopic = new Map<EventRow["topic"], number>()
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs
-    this.ring = new EventRing(nowMs, ({ transaction }) => transaction === undefined)
+    this.ring = new EventRing(
+      nowMs,
+      ({ transaction }) => transaction === undefined,
+      ({ topic }) => topic
+    )
     // A listener makes the ring keep every event. The ring of each source process has already filtered the events.
     this.ring.listen(() => {})
   }
 
   add(row: EventRow): void {
     if (!this.isFirstReport(row.change)) return
-    if (this.waiting.length >= waitingMax) this.waiting.shift()
+    const count = this.waitingByTopic.get(row.topic) ?? 0
+    if (count < waitingMax) this.waitingByTopic.set(row.topic, count + 1)
+    else {
+      const oldest = this.waiting.findIndex((one) => one.row.topic === row.topic)
+      this.waiting.splice(oldest, 1)
+    }
     this.waiting.push({ row, sinceMs: this.nowMs() })
   }
 
@@ -51,6 +61,7 @@ export class ClusterEvents {
     const ready = this.waiting.filter(({ row }) => row.atMs <= newestMs)
     if (ready.length === 0) return []
     this.waiting = this.waiting.filter(({ row }) => row.atMs > newestMs)
+    for (const { row } of ready) this.waitingByTopic.set(row.topic, (this.waitingByTopic.get(row.topic) ?? 1) - 1)
     return ready.sort((a, b) => a.row.atMs - b.row.atMs).map(({ row }) => ({ ...row, id: this.ring.add(row) }))
   }
 

@@ -14,6 +14,7 @@ const Row = Schema.Struct({
   atMs: Schema.Number,
   type: Schema.String,
   level: Schema.Literals(["debug", "info", "warning", "error"]),
+  topic: Schema.optionalKey(Schema.Literals(["split", "merge", "leader", "operator", "transaction", "routine"])),
   text: Schema.String,
   regionId: Schema.Number,
   storeId: Schema.Number,

@@ -3,8 +3,8 @@
  *
  * Rare events (elections, splits, membership changes, operators) are always kept, so that a page also shows what
  * happened before it was opened. Frequent events (steps of transactions, log compactions, split checks) are kept only
- * while there is a listener. Each kind has its own bound, so that frequent events cannot evict a busy store's last
- * split.
+ * while there is a listener. The frequent events and each topic of rare events have their own bound, so that nothing
+ * but splits can evict a busy store's last split.
  *
  * Ids keep growing across restarts, because the first id is derived from the clock. A listener that resumes after the
  * last id it has seen therefore gets every event that a restarted process has.
@@ -17,7 +17,7 @@
  */
 
 /** How many events are kept. Events are small: the largest describe the regions that result from a split. */
-const rareEventsMax = 2_048
+const rareEventsOfTopicMax = 1_024
 const frequentEventsMax = 1_024
 
 /**
@@ -53,17 +53,24 @@ class Latest<Value> {
 }
 
 export class EventRing<Event> {
-  private readonly rare = new Latest<Recorded<Event>>(rareEventsMax)
+  private readonly rare = new Map<string | undefined, Latest<Recorded<Event>>>()
   private readonly frequent = new Latest<Recorded<Event>>(frequentEventsMax)
   private readonly listeners = new Set<(recorded: Recorded<Event>) => void>()
   private readonly rareListeners = new Set<(recorded: Recorded<Event>) => void>()
   private readonly nowMs: () => number
   private readonly isRare: (event: Event) => boolean
+  private readonly topicOf: (event: Event) => string | undefined
   private lastId: number
 
-  constructor(nowMs: () => number, isRare: (event: Event) => boolean) {
+  /** `topicOf` must return one of a few fixed names. */
+  constructor(
+    nowMs: () => number,
+    isRare: (event: Event) => boolean,
+    topicOf: (event: Event) => string | undefined = () => undefined
+  ) {
     this.nowMs = nowMs
     this.isRare = isRare
+    this.topicOf = topicOf
     this.lastId = nowMs() * idsPerMs
   }
 
@@ -79,7 +86,7 @@ export class EventRing<Event> {
     if (!isRare && !this.listening) return id
     const recorded = { id, atMs: this.nowMs(), event }
     if (isRare) {
-      this.rare.push(recorded)
+      this.rare.getOrInsertComputed(this.topicOf(event), () => new Latest(rareEventsOfTopicMax)).push(recorded)
       for (const listener of this.rareListeners) listener(recorded)
     } else this.frequent.push(recorded)
     for (const listener of this.listeners) listener(recorded)
@@ -88,7 +95,10 @@ export class EventRing<Event> {
 
   /** Returns the events after this id that are still kept, oldest first. */
   after(id: number): ReadonlyArray<Recorded<Event>> {
-    return [...this.rare.all(), ...this.frequent.all()].filter((one) => one.id > id).sort((a, b) => a.id - b.id)
+    return [...this.rare.values(), this.frequent]
+      .flatMap((latest) => latest.all())
+      .filter((one) => one.id > id)
+      .sort((a, b) => a.id - b.id)
   }
 
   /** Like `listen`, but for rare events only. Such a listener does not cause frequent events to be recorded. */

@@ -2,6 +2,7 @@
 import type { StoreEvent } from "@reefkv/core"
 import type { SchedulerEvent } from "@reefkv/scheduler"
 import type { TransactionStep } from "@reefkv/storage"
+import type { EventRow } from "../contract/dashboard.ts"
 import { EventRing } from "./EventRing.ts"
 
 export type ProcessEvent = StoreEvent | SchedulerEvent | TransactionStep
@@ -29,7 +30,16 @@ const isRare = (event: ProcessEvent): boolean => {
   }
 }
 
-export const makeProcessEvents = (nowMs: () => number): ProcessEvents => new EventRing(nowMs, isRare)
+export const topicOf = (event: ProcessEvent): EventRow["topic"] => {
+  if (event.type === "TransactionStep") return "transaction"
+  if (event.type.startsWith("Merge")) return "merge"
+  if (event.type.startsWith("Operator")) return "desc" in event && event.desc.includes("merge") ? "merge" : "operator"
+  if (!isRare(event)) return "routine"
+  if (event.type.startsWith("Split")) return "split"
+  return event.type.startsWith("Leader") ? "leader" : undefined
+}
+
+export const makeProcessEvents = (nowMs: () => number): ProcessEvents => new EventRing(nowMs, isRare, topicOf)
 
 interface Sink<Event> {
   readonly listening: () => boolean

@@ -5,7 +5,7 @@ import type { EventRow } from "../contract/dashboard.ts"
 import type { Recorded } from "./EventRing.ts"
 import { type EventLine, schedulerEventLine, storeEventLine, transactionStepLine } from "./eventLine.ts"
 import { changeOf } from "./firstReport.ts"
-import type { ProcessEvent } from "./ProcessEvent.ts"
+import { type ProcessEvent, topicOf } from "./ProcessEvent.ts"
 
 /**
  * Formats an event of any source. Both stores and the scheduler emit `SplitRefused`; only a store's event has a
@@ -84,11 +84,13 @@ export const eventRow = ({ atMs, event, id }: Recorded<ProcessEvent>): EventRow 
   const regionIds = regionsOf(event)
   const change = changeOf(event)
   const operator = operatorOf(event)
+  const topic = topicOf(event)
   return {
     id,
     atMs,
     type: event.type,
     ...lineOf(event),
+    ...(topic && { topic }),
     regionId: "regionId" in event ? event.regionId : 0,
     storeId: "storeId" in event ? event.storeId : 0,
     ...(change === undefined ? {} : { change }),

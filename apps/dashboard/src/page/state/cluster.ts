@@ -3,11 +3,11 @@
  * unchanged lists keep their identity, so that what is drawn from them is drawn again only after a change.
  */
 import type { ClusterChange, ClusterState, EventRow, LiveMessage, RegionRow, StoreRow } from "@reefkv/server"
+import { firstOfEach } from "./firstOfEach.ts"
 import { compareKeys, holds } from "./keyText.ts"
 
-/** Kept apart, so that thousands of transactions do not displace the last split. */
-const TRANSACTION_EVENTS_MAX = 600
-export const OTHER_EVENTS_MAX = 1400
+/** Each topic has this bound, so that thousands of transactions or size checks do not displace the last split. */
+export const EVENTS_OF_TOPIC_MAX = 600
 
 /** A change before the first state is ignored: there is nothing that it could change. */
 export const applyMessage = (state: ClusterState | undefined, message: LiveMessage): ClusterState | undefined => {
@@ -36,16 +36,11 @@ const addNewer = (known: ReadonlyArray<EventRow>, more: ReadonlyArray<EventRow>)
 }
 
 const keepNewest = (events: ReadonlyArray<EventRow>): ReadonlyArray<EventRow> => {
-  if (events.length <= TRANSACTION_EVENTS_MAX) return events
-  let transactions = 0
-  let others = 0
-  const kept: Array<EventRow> = []
-  for (let i = events.length - 1; i >= 0; i--) {
-    const event = events[i]!
-    const fits = event.transaction ? transactions++ < TRANSACTION_EVENTS_MAX : others++ < OTHER_EVENTS_MAX
-    if (fits) kept.push(event)
-  }
-  return kept.length === events.length ? events : kept.reverse()
+  if (events.length <= EVENTS_OF_TOPIC_MAX) return events
+  const kept = firstOfEach(events.toReversed(), EVENTS_OF_TOPIC_MAX, (event) =>
+    event.transaction ? "transaction" : event.topic
+  )
+  return kept.length === events.length ? events : kept.toReversed()
 }
 
 /** Regions whose start did not change stay where they are; the others are inserted in key order. */

@@ -3,6 +3,7 @@
  * builds the stories again from the known events after each change.
  */
 import type { EventRow } from "@reefkv/server"
+import { firstOfEach } from "./firstOfEach.ts"
 import { addLeader, type LeaderStory } from "./leaderStory.ts"
 import { addMergeEvent } from "./mergeStory.ts"
 import { addOperatorEvent } from "./operatorStory.ts"
@@ -10,7 +11,8 @@ import { isSilent, type Story } from "./Story.ts"
 import { addSplitEvent, isOnlyMeasured, isSplitEvent, type OpenSplits } from "./splitStory.ts"
 import { addTransactionStep } from "./transactionStory.ts"
 
-const STORIES_MAX = 200
+/** Each kind has this bound, because the page filters the stories by kind. */
+const STORIES_OF_KIND_MAX = 200
 
 const known = new WeakMap<ReadonlyArray<EventRow>, ReadonlyArray<Story>>()
 
@@ -33,13 +35,13 @@ const tellAll = (events: ReadonlyArray<EventRow>): ReadonlyArray<Story> => {
     if (story !== undefined) book.set(story.key, story)
   }
   const nowMs = ordered.at(-1)?.atMs ?? 0
-  return [...book.values()]
+  const stories = [...book.values()]
     .filter((story) => !isOnlyMeasured(story))
     .map((story) =>
       story.outcome === "running" && isSilent(story, nowMs) ? { ...story, outcome: "failed" as const } : story
     )
     .sort((a, b) => b.atMs - a.atMs)
-    .slice(0, STORIES_MAX)
+  return firstOfEach(stories, STORIES_OF_KIND_MAX, ({ kind }) => kind)
 }
 
 /** The key of the story that the next event of a region continues. */
