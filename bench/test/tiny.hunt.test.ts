@@ -13,7 +13,6 @@ const expectRows = (rows, count: number, isRight): void => {
 }
 
 const checks = {
-  growth: ({ rows }) => expectRows(rows, 3, (row) => row.getsPerSecond > 0 && row.rowsPerSecond > 0),
   cluster: ({ results }) => expectRows(results, 4, (row) => row.errors === 0 && row.keysPerSecond > 0),
   path: ({ columns, results: [{ rows }] }) => {
     expect(rows.map(({ store }) => store).sort()).toEqual(["follower", "follower", "leader"])
@@ -29,33 +28,17 @@ const checks = {
     expect(idle).toHaveLength(1)
     expectRows(results, 24, ({ roundsMs }) => roundsMs.length === 1)
   },
-  burst: ({ results }) => expectRows(results, 1, ({ versions }) => versions[0][0].peakMb > 0),
-  owners: ({ result }) => {
-    expect(result.acknowledged).toBeGreaterThan(16)
-    expect(result).toMatchObject({ lost: 0, failures: [], counter: result.rows })
-  },
-  newest: ({ largeMs, smallMs }) => expectRows([largeMs, smallMs], 2, Number.isFinite),
   idle: ({ results }) => expectRows(results, 4, (row) => row.process === "scheduler" || row.heapBytes > 0),
   memory: ({ results }) => expectRows(results, 3, (row) => row.residentBytes > 0),
-  restart: ({ results }) => expect(results.map(({ signal }) => signal)).toEqual(["SIGKILL", "SIGTERM"]),
-  scaling: ({ results }) => expectRows(results, 8, (row) => Number.isFinite(row.largeMs)),
   scheduler: ({ results }) => expectRows(Object.values(results.large), 9, Number.isFinite),
   split: ({ split }) => expectRows(split, 1, (row) => row.splits > 0 && row.failedCalls === 0),
   spread: ({ results }) => expectRows(results[0].rows, 2, ([, regions, puts]) => regions === "1" && puts > 0),
-  stores: ({ results }) => expectRows(results, 4, (row) => row.perSecond > 0),
-  pressure: ({ rows }) => expectRows(rows, 2, (row) => row.failed === 0 && Number.isFinite(row.p50Ms)),
   txn: ({ results }) =>
     expectRows(
       results[0].rows.filter(([name, system]) => !`${name}${system}`.includes("etcd")),
       18,
       ([, , rate]) => rate > 0
     ),
-  watch: ({ manyWatches, messages, rows }) => {
-    expect(manyWatches).toHaveLength(6)
-    expect(messages).toBeGreaterThan(0)
-    expectRows(rows, 2, ([, alone, watched]) => alone > 0 && watched > 0)
-  },
-  aging: ({ aged }) => expectRows(aged, 1, ({ tenths }) => tenths[9].done === 500),
   failover: ({ results }) =>
     expect(results.pauses[0]).toMatchObject({ system: "ReefKV", signal: "SIGKILL", errors: [] }),
   steady: ({ results }) => expectRows(results, 2, (row) => row.percentOfCore > 0),
@@ -163,7 +146,7 @@ test.each([
   ["micro", "--rounds 3", "bench micro does not use --rounds"],
   ["failover", "--rate 20 --kills 1", "bench failover does not use --kills"],
   ["backup", "--only manual --against .", "bench backup does not use --against"],
-  ["newest owners", "--keys 10 --svg a.svg", "none of the benchmarks newest, owners uses --svg;"]
+  ["path txn", "--keys 10 --svg a.svg", "none of the benchmarks path, txn uses --svg;"]
 ])(
   "%s %s is rejected before any work",
   async (names, flags, message) => {

@@ -4,7 +4,7 @@ import { closedLoop, type LoadResult } from "./closedLoop.ts"
 import type { Done, OperationKind, Target } from "./Target.ts"
 import { writeAll } from "./writeAll.ts"
 
-export interface LoadShape {
+interface LoadShape {
   readonly operation: OperationKind
   /** Number of keys in all running operations; a batch counts each of its keys. */
   readonly concurrency: number

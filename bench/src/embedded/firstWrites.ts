@@ -32,7 +32,6 @@ interface Subject {
   readonly cache?: string
 }
 
-/** The first Node that runs TypeScript by itself, as the program of `bench burst` is. */
 const versionOf = (path: string): string => Bun.spawnSync([path, "--version"]).stdout.toString().trim()
 
 /** The Node on PATH, if it can run the program. */
