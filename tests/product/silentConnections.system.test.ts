@@ -214,7 +214,7 @@ for (const [name, read] of Object.entries(eventReaders)) {
   })
 }
 
-waiting("the dashboard's page reports a dropped stream and resumes it, but waits for a slow one", async () => {
+waiting("the dashboard's page reports a dropped connection and resumes, but waits for a slow answer", async () => {
   await using scope = makeScope()
   const { address } = await scope.run(makeRealScheduler())
   let requests = ""

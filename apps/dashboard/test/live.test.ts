@@ -7,30 +7,34 @@ afterEach(() => {
   jest.restoreAllMocks()
 })
 
-test("pings keep the page live, 10 s of silence do not, and the next ping ends the warning", async () => {
+test("the page polls after its last message, reports 10 s of silence, and ends the warning at an empty answer", async () => {
   jest.useFakeTimers()
-  let reading = Promise.withResolvers()
-  const read = () => new Promise((resolve) => reading.resolve(resolve))
-  spyOn(globalThis, "fetch").mockResolvedValue({ ok: true, body: { getReader: () => ({ read }) } })
-  /** Returns when the page has handled the text, and reads again. */
-  const send = async (text) => {
-    const deliver = await reading.promise
-    reading = Promise.withResolvers()
-    deliver({ done: false, value: new TextEncoder().encode(text) })
-    await reading.promise
+  const requests = []
+  spyOn(globalThis, "fetch").mockImplementation(
+    (url, { headers }) => new Promise((answer) => requests.push({ url, lastId: headers["last-event-id"], answer }))
+  )
+  /** Returns when the page has read the whole response. */
+  const answer = async (text) => {
+    const pieces = text === "" ? [] : [new TextEncoder().encode(text)]
+    const read = async () => ({ done: pieces.length === 0, value: pieces.pop() })
+    requests.at(-1).answer({ ok: true, body: { getReader: () => ({ read }) } })
+    for (let turn = 0; turn < 50; turn++) await Promise.resolve()
   }
   const live = new Live()
+  const states = []
+  live.subscribe(() => states.push(live.snapshot().connection))
   const stop = follow(live, "./api/live")
-  await send('id: 1\ndata: {"type":"state","state":{"events":[]}}\n\n')
-  for (let ping = 0; ping < 30; ping++) {
-    jest.advanceTimersByTime(2_000)
-    expect(live.snapshot().connection).toBe("live")
-    await send(":\n\n")
+  await answer('id: 1\ndata: {"type":"state","state":{"events":[]}}\n\n')
+  for (let poll = 0; poll < 100; poll++) {
+    jest.advanceTimersByTime(250)
+    await answer("")
   }
+  expect(states).toEqual(["live"])
+  expect(requests).toHaveLength(101)
+  expect(requests.at(-1)).toMatchObject({ url: "./api/live?once", lastId: "1" })
   jest.advanceTimersByTime(10_000)
-  expect(live.snapshot().connection).toBe("lost")
-  await send(":\n\n")
-  expect(live.snapshot().connection).toBe("live")
+  await answer("")
+  expect(states).toEqual(["live", "lost", "live"])
   stop()
   jest.clearAllTimers()
 })

@@ -135,6 +135,23 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
   )
 
   test(
+    "a seventh tab of one browser loads, and gets a key",
+    async () => {
+      await using context = await browser.newContext()
+      context.setDefaultTimeout(scaled(waitMs))
+      for (let tabs = 0; tabs < 6; tabs++) {
+        const tab = await context.newPage()
+        await tab.goto(`${url}#keys`)
+        await shows("The result appears here", tab)
+      }
+      const last = await context.newPage()
+      await last.goto(`${url}#keys?op=get&key=${cityKeys[0]}`)
+      expect(await last.locator(".pairs dd").textContent()).toBe("a city")
+    },
+    testMs
+  )
+
+  test(
     "the pages of a scan have every key once",
     async () => {
       await page.goto(`${url}#keys`)

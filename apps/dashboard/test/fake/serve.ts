@@ -8,7 +8,6 @@ import type { World } from "./World.ts"
 const policy = {
   "content-security-policy": "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
 }
-const encoder = new TextEncoder()
 
 export interface Served {
   readonly url: string
@@ -27,20 +26,18 @@ const answer = async (run: () => unknown): Promise<Response> => {
 }
 
 export const serve = (world: World, port = 0): Served => {
-  const pages = new Set<ReadableStreamDefaultController<Uint8Array>>()
-  const line = (message: LiveMessage): Uint8Array =>
-    encoder.encode(`id: ${world.events.at(-1)?.id ?? 0}\ndata: ${JSON.stringify(message)}\n\n`)
-  const live = (): Response => {
-    let page: ReadableStreamDefaultController<Uint8Array>
-    const body = new ReadableStream<Uint8Array>({
-      start: (controller) => {
-        page = controller
-        pages.add(page)
-        page.enqueue(line({ type: "state", state: world.state() }))
-      },
-      cancel: () => void pages.delete(page)
+  /** The id of a message is the number of changes so far. */
+  const changes: Array<ClusterChange> = []
+  const line = (id: number, message: LiveMessage): string => `id: ${id}\ndata: ${JSON.stringify(message)}\n\n`
+  const live = (lastId: string | null): Response => {
+    const seen = Number(lastId)
+    const lines =
+      lastId === null || seen > changes.length
+        ? [line(changes.length, { type: "state", state: world.state() })]
+        : changes.slice(seen).map((change, at) => line(seen + at + 1, { type: "change", change }))
+    return new Response(lines.join(""), {
+      headers: { "content-type": "text/event-stream", "cache-control": "no-store" }
     })
-    return new Response(body, { headers: { "content-type": "text/event-stream", "cache-control": "no-store" } })
   }
   const file = async (name: string): Promise<Response> => {
     const found = (await dashboardFiles()).get(name === "" ? "index.html" : name)
@@ -50,10 +47,9 @@ export const serve = (world: World, port = 0): Served => {
   const server = Bun.serve({
     port,
     hostname: "127.0.0.1",
-    idleTimeout: 0,
     fetch: (request) => {
       const { pathname, searchParams } = new URL(request.url)
-      if (pathname === "/dashboard/api/live") return live()
+      if (pathname === "/dashboard/api/live") return live(request.headers.get("last-event-id"))
       if (pathname.startsWith("/dashboard/api/region/")) {
         return answer(() => regionDetail(world, Number(pathname.split("/").at(-1))))
       }
@@ -70,21 +66,11 @@ export const serve = (world: World, port = 0): Served => {
       return Response.redirect("/dashboard/")
     }
   })
-  const send = (change: ClusterChange): void => {
-    const bytes = line({ type: "change", change })
-    for (const page of pages) page.enqueue(bytes)
-  }
-  const ping = setInterval(() => {
-    for (const page of pages) page.enqueue(encoder.encode(":\n\n"))
-  }, 2_000)
   return {
     url: `http://127.0.0.1:${server.port}/dashboard/`,
     play: (steps = 1) => {
-      for (let i = 0; i < steps; i++) send(world.play())
+      for (let i = 0; i < steps; i++) changes.push(structuredClone(world.play()))
     },
-    stop: () => {
-      clearInterval(ping)
-      return server.stop(true)
-    }
+    stop: () => server.stop(true)
   }
 }

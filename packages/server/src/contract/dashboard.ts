@@ -6,6 +6,7 @@
  * `GET /dashboard/api/live` is a stream of server-sent events. The first message is a `state`; then follow `change`s,
  * at most one every `CHANGE_INTERVAL_MS`. Each message has an id. A page that reconnects sends the last id that it
  * received, as browsers do, and gets the `change`s that it missed. If it was away for too long, it gets a new `state`.
+ * With `?once`, the response ends after these first messages.
  */
 export type LiveMessage =
   { readonly type: "state"; readonly state: ClusterState } | { readonly type: "change"; readonly change: ClusterChange }

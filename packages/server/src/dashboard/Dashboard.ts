@@ -93,7 +93,7 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
     return Result.isSuccess(decoded) ? Effect.succeed(decoded.success) : refuse(400, decoded.failure.message)
   }
   const routes: ReadonlyArray<Route> = [
-    /** The state of the cluster and then its changes, as server-sent events. */
+    /** The state of the cluster and then its changes, as server-sent events. With `once`, the response does not wait for further changes. */
     { method: "GET", path: "/dashboard/api/live", handler: feed.open },
     /** One region in detail. */
     {

@@ -6,6 +6,9 @@
  *      └── the last page has been gone for `lingerMs`: nothing is observed, and nothing is kept ◀──┘
  *
  * A page that connects again within that time gets the changes that it missed.
+ *
+ * With `?once`, the response ends after those changes, or after the state. Browsers poll in this way, because all their
+ * tabs share six connections to a host, and a stream would hold one of them.
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { metapb } from "@reefkv/wire"
@@ -16,7 +19,7 @@ import type { Recorded } from "../events/EventRing.ts"
 import { eventRow } from "../events/eventRow.ts"
 import type { ProcessEvent, ProcessEvents } from "../events/ProcessEvent.ts"
 import { memberRows, problemsWithRisks } from "../monitoring/memberRows.ts"
-import { eventStream, lastEventId, messageText } from "../port/eventStream.ts"
+import { eventBatch, eventStream, lastEventId, messageText } from "../port/eventStream.ts"
 import type { HttpRequest, HttpResponse, HttpStream } from "../port/HttpServer.ts"
 import { type HttpRefusal, refuse } from "../port/Routes.ts"
 import { type Change, ChangeLog } from "./ChangeLog.ts"
@@ -30,7 +33,7 @@ const lingerMs = 30_000
 /** Finding problems looks at every region, so it is done in every fourth iteration only. */
 const problemsEvery = 4
 const pagesMax = 64
-/** A page reports a scheduler that has been silent for 7 s (apps/dashboard, Live.ts), which is three missed pings. */
+/** Short, so that a reader can soon tell a quiet scheduler from a frozen one. */
 const pingMs = 2_000
 const rowsAtOnce = 512
 
@@ -156,12 +159,14 @@ export const makeLiveFeed = Effect.fnUntraced(function* (
   return {
     open: (request) =>
       Effect.gen(function* () {
-        if (pages.size >= pagesMax) return yield* refuse(503, `${pagesMax} pages are connected already`)
+        const isOnce = request.query.has("once")
+        if (!isOnce && pages.size >= pagesMax) return yield* refuse(503, `${pagesMax} pages are connected already`)
         yield* start
         const last = lastEventId(request)
         const missed = last === undefined ? undefined : log.after(Number(last))
         const first =
           missed === undefined ? yield* wholeState : { id: log.latest, text: missed.map(changeMessage).join("") }
+        if (isOnce) return eventBatch(first.text)
         return eventStream((stream) => {
           // Also send the changes that were made since `first` was built.
           stream.write([first.text, ...(log.after(first.id) ?? []).map(changeMessage)].join(""))

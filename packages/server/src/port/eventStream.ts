@@ -37,3 +37,11 @@ export const eventStream = (open: (stream: HttpStream) => () => void, pingMs = P
     }
   }
 })
+
+/** Builds a response that has these messages and then ends, so that its connection is free for other requests. */
+export const eventBatch = (messages: string): HttpResponse => ({
+  status: 200,
+  contentType: "text/event-stream",
+  headers: { "cache-control": "no-store" },
+  body: messages
+})

@@ -160,6 +160,21 @@ describe("GET /dashboard/api/live", () => {
       })
     ))
 
+  test("with `once`, a response ends after the state, or after the changes since an id", () =>
+    run(
+      Effect.gen(function* () {
+        const { scheduler, url, whole } = yield* start
+        const once = (headers) => Effect.promise(async () => (await fetch(`${url}/api/live?once`, { headers })).text())
+        const first = yield* once({})
+        const [, id] = /^id: (\d+)\ndata: {"type":"state".*\n\n$/.exec(first)
+        yield* heartbeat(scheduler, whole, 77)
+        const changes = yield* Effect.repeat(Effect.delay(once({ "last-event-id": id }), 50), {
+          until: (text) => text.includes('"keys":77')
+        })
+        expect(changes).toStartWith(`id: ${Number(id) + 1}\ndata: {"type":"change"`)
+      })
+    ))
+
   test("a page with an id that is not known gets the state", () =>
     run(
       Effect.gen(function* () {

@@ -1,5 +1,5 @@
 /**
- * The page's one source of truth: follows the server's stream of messages and tells React when there is something new. While
+ * The page's one source of truth: polls the server for its messages and tells React when there is something new. While
  * the page is held, messages are still applied, but the page goes on showing the state of that moment.
  */
 import type { ClusterState, LiveMessage } from "@reefkv/server"
@@ -34,7 +34,7 @@ export class Live {
     this.#show({ ...this.#snapshot, connection: "lost" })
   }
 
-  /** Any bytes, such as a ping or a part of a large message, show that the scheduler answers. */
+  /** An empty response, or a part of a large message, shows that the scheduler answers. */
   bytesArrived(): void {
     if (this.#snapshot.connection !== "lost") return
     this.#show({ ...this.#snapshot, connection: this.#cluster === undefined ? "connecting" : "live" })
@@ -48,17 +48,24 @@ export class Live {
   }
 }
 
+/** The pause between two requests. The server makes a change at most this often. */
+const POLL_MS = 250
 const RECONNECT_MS = 2000
-/** The server sends a comment every 2 s, so a scheduler that sends no byte for this long is reported as not answering. */
+/** The server answers at once, so a scheduler that sends no byte for this long is reported as not answering. */
 const ANSWER_MS_MAX = 7000
-/** A silent stream is closed only after this time, because a busy scheduler would have to build the whole state again. */
+/** A silent request is given up only after this time, because a busy scheduler would have to build the whole state again. */
 const SILENT_MS_MAX = 40_000
 
 /**
- * Reads server-sent events until the stream ends, fails or becomes silent. `EventSource` cannot detect silence, because
- * it reports neither comments nor the progress of a large message on a slow link.
+ * Asks for the messages after `lastId`, and returns false if the request fails or becomes silent. The response is read in
+ * pieces, so that a large message on a slow link does not count as silence.
  */
-const readStream = async (live: Live, url: string, lastId: string, onMessage: (id: string, data: string) => void) => {
+const poll = async (
+  live: Live,
+  url: string,
+  lastId: string,
+  onMessage: (id: string, data: string) => void
+): Promise<boolean> => {
   const connection = new AbortController()
   const watch = () => [
     setTimeout(() => live.connectionLost(), ANSWER_MS_MAX),
@@ -68,15 +75,16 @@ const readStream = async (live: Live, url: string, lastId: string, onMessage: (i
   let timers = watch()
   try {
     const headers = { accept: "text/event-stream", ...(lastId !== "" && { "last-event-id": lastId }) }
-    const response = await fetch(url, { headers, cache: "no-store", signal: connection.signal }).catch(lost)
+    const response = await fetch(`${url}?once`, { headers, cache: "no-store", signal: connection.signal }).catch(lost)
     const reader = response?.ok ? response.body?.getReader() : undefined
     const decoder = new TextDecoder()
     for (let held = ""; ;) {
       const piece = await reader?.read().catch(lost)
-      if (piece === undefined || piece.done) return
+      if (piece === undefined) return false
+      live.bytesArrived()
+      if (piece.done) return true
       for (const timer of timers) clearTimeout(timer)
       timers = watch()
-      live.bytesArrived()
       const messages = (held + decoder.decode(piece.value, { stream: true })).split("\n\n")
       held = messages.pop() ?? ""
       for (const message of messages) {
@@ -92,7 +100,10 @@ const readStream = async (live: Live, url: string, lastId: string, onMessage: (i
   }
 }
 
-/** Connects again after each loss, and continues after the last message. Returns a function that stops reconnecting. */
+/**
+ * Keeps `live` current, until the returned function is called. The page polls instead of holding a stream open, because
+ * all tabs of a browser share six connections to a host. Six streams would leave none for any other request.
+ */
 export const follow = (live: Live, url: string): (() => void) => {
   let lastId = ""
   let isStopped = false
@@ -100,14 +111,17 @@ export const follow = (live: Live, url: string): (() => void) => {
     lastId = id
     live.receive(JSON.parse(data) as LiveMessage)
   }
-  const connect = (): void => {
+  const again = async (): Promise<void> => {
     if (isStopped) return
-    void readStream(live, url, lastId, onMessage).finally(() => {
-      live.connectionLost()
-      setTimeout(connect, RECONNECT_MS)
-    })
+    let isAnswered = false
+    try {
+      isAnswered = await poll(live, url, lastId, onMessage)
+    } finally {
+      if (!isAnswered) live.connectionLost()
+      setTimeout(again, isAnswered ? POLL_MS : RECONNECT_MS)
+    }
   }
-  connect()
+  void again()
   return () => {
     isStopped = true
   }
