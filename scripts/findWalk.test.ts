@@ -15,7 +15,9 @@ const definitionOf = (name: string, label: string): string | undefined => {
   const [owner, method] = name.split(".")
   if (method !== undefined && !new RegExp(`class ${owner}\\b`).test(file)) return undefined
   const start =
-    method === undefined ? `()(?:export )?(?:const|function\\*) ${name}` : `( {2})(?:private |async |\\*)*${method}`
+    method === undefined
+      ? `()(?:export )?(?:async )?(?:const|function\\*) ${name}`
+      : `( {2})(?:private |async |\\*)*${method}`
   return new RegExp(`^${start}\\b(?: =|[(<]).*\\n(?:\\1[ )}>].*\\n|\\n)*`, "m").exec(file)?.[0]
 }
 
