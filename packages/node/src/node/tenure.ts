@@ -2,8 +2,8 @@
 import { metapb } from "@reefkv/wire"
 
 /**
- * A node that joins fewer peers than this is permanent. Such peers cannot survive a failure by themselves, so they need
- * the new node.
+ * The number of nodes that a cluster needs to survive the loss of one. If a node's list of peers is shorter, the cluster
+ * needs this node too, so the node is permanent even if the list does not name it.
  */
 const peersMin = 3
 

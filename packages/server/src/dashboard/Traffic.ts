@@ -273,7 +273,8 @@ const changeIn = (ms: number, keys: number, rateBefore: number): "began" | "ende
   if (ms <= overdueMs || ms > quietIntervalMs + graceMs) return undefined
   const rate = (keys * 1_000) / ms
   if (rateBefore < busyRate) return rate >= Math.max(busyRate, 2 * rateBefore) ? "began" : undefined
-  // Few keys are more likely a small load that remains, than the big load's last half second.
+  // The earlier load would have reached this count in under half a second. It is more likely that a small load ran for
+  // the whole interval, so the average is right.
   if (rate < busyRate && keys < rateBefore / 2) return undefined
   return keys <= (rateBefore * Math.min(overdueMs, ms / 2)) / 1_000 ? "ended" : undefined
 }
