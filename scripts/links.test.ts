@@ -26,7 +26,10 @@ test("no link between documents is dead", () => {
   expect(deadLinks(root, [...documents, "llms.txt"])).toEqual([])
 })
 
-test("the index of the manual has every guide", () => {
-  const table = readFileSync(join(root, "docs/README.md"), "utf8").replaceAll("](", "](docs/")
-  expect(documents.filter((path) => path.startsWith("docs/guide/") && !table.includes(`(${path}`))).toEqual([])
+test("llms.txt, which is made from the index of the manual, lists every page", () => {
+  const [, lists = ""] = readFileSync(join(root, "llms.txt"), "utf8").split(/^## (.*)/ms)
+  // The decisions are listed as one folder, and the package lacks the contributor's guide.
+  const pages = documents.filter((path) => /^docs\/(?!README|internals\/(decisions|contributing))/.test(path))
+  expect(pages).toContain("docs/internals/split.md")
+  expect(pages.filter((path) => !lists.includes(`(${path}`))).toEqual([])
 })

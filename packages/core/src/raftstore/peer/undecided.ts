@@ -38,7 +38,7 @@ export const hashNotices = (store: StoreState): Array<metapb.Notice> => {
       halted,
       (regions) =>
         `an older release has halted this store's replica of ${regions}, because it differed from the leader`,
-      'The leader may have been the damaged one. If the region has no quorum, see docs/guide/recovery.md, "Resume replicas that 0.6 has halted".'
+      'The leader may have been the damaged one. If the region has no quorum, see docs/guide/upgrade.md, "Resume replicas that 0.6 has halted".'
     )
   ]
 }
