@@ -41,12 +41,32 @@ const refuseCycles = (modules: ReadonlyMap<string, string>): void => {
   for (const name of modules.keys()) visit(name, [])
 }
 
-/** esbuild would write a getter for each export, and 400 bytes of helpers. */
-const withPlainExports = (source: string): string =>
-  source.replace(
-    namedExport,
-    (_, list: string) => `module.exports = {${list.replace(/([\w$]+)\s+as\s+([\w$]+)/g, "$2: $1")}};`
-  )
+/** Splits the list of an import or an export into the names before and after each `as`. */
+const pairsIn = (list: string): ReadonlyArray<readonly [before: string, after: string]> =>
+  Array.from(list.matchAll(/([\w$]+)(?:\s+as\s+([\w$]+))?/g), ([, before = "", after = before]) => [before, after])
+
+/** Returns the exports of a chunk that the modules import, or undefined if one of them can use all, as with `import()`. */
+const usedExportsOf = (chunk: string, modules: ReadonlyMap<string, string>): ReadonlySet<string> | undefined => {
+  const used = new Set<string>()
+  for (const source of modules.values()) {
+    const rest = source.replace(staticImport, (_, list: string | undefined, from: string) => {
+      if (from === chunk) for (const [name] of pairsIn(list ?? "")) used.add(name)
+      return ""
+    })
+    if (rest.includes(`"./${chunk}.js"`)) return undefined
+  }
+  return used
+}
+
+/**
+ * esbuild would write a getter for each export, and 400 bytes of helpers. It removes the code of the exports that are left
+ * out, which only the command line and the threads import.
+ */
+const withPlainExports = (source: string, used: ReadonlySet<string> | undefined): string =>
+  source.replace(namedExport, (_, list: string) => {
+    const kept = pairsIn(list).filter(([, name]) => used?.has(name) ?? true)
+    return `module.exports = {${kept.map(([local, name]) => `${name}: ${local}`).join(", ")}};`
+  })
 
 /** Copies the imports from the `fixed` chunks into variables. esbuild would write `(0,chunk.name)` at each call. */
 const withPlainImports = (source: string, fixed: ReadonlySet<string>): string => {
@@ -84,7 +104,8 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
   const chunks = [...modules].filter(([name]) => name !== "runtime" && !entries.includes(name))
   const fixed = new Set(chunks.filter(([, source]) => hasFixedExports(source)).map(([name]) => name))
   for (const [name, source] of modules) {
-    const plain = withPlainImports(fixed.has(name) ? withPlainExports(source) : source, fixed)
+    const exporting = fixed.has(name) ? withPlainExports(source, usedExportsOf(name, modules)) : source
+    const plain = withPlainImports(exporting, fixed)
     const linked = plain.replace(importOfChunk, (_, before: string, chunk: string) => `${before}"./${chunk}.cjs"`)
     const { code } = await transform(linked, {
       format: "cjs",
@@ -93,6 +114,7 @@ export const writeCommonJs = async (directory: string, entries: ReadonlyArray<st
       define: { "import.meta.url": "undefined" },
       // With their names the copies would be almost half of the package.
       minify: true,
+      treeShaking: true,
       lineLimit: 2_000,
       banner: /Text(En|De)coder/.test(linked) ? banner : "",
       logLevel: "error"
