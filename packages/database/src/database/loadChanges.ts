@@ -1,10 +1,11 @@
 /**
- * Loads upgrades, downgrades, changes of references, bulk deletions, and the counts, status and repair of queues on
- * demand, because few processes call them.
+ * Loads upgrades, downgrades, changes of references, bulk deletions, and the counts, status, cleanup and repair of queues
+ * on demand, because few processes call them.
  */
 import { hold } from "@reefkv/client"
 import { copyRowsModule } from "../collections/bulk/copyFrom.ts"
 import { loadRowsModule } from "../collections/bulk/loadRowsOnDemand.ts"
+import { explainPlanModule } from "../collections/find/explainPlanOnDemand.ts"
 import { groupByModule } from "../collections/reports/groupingOnDemand.ts"
 import { loadIndexSteps } from "../collections/schemaChanges/loadIndexSteps.ts"
 import { consumerLoopModule } from "../queues/consuming/consume.ts"
@@ -19,7 +20,14 @@ let loaded: Changes | undefined
  * because virtual time does not wait for an import.
  */
 export const loadChanges = async (): Promise<Changes> => {
-  const modules = [loadRowsModule, copyRowsModule, groupByModule, passingFieldsModule, consumerLoopModule]
+  const modules = [
+    loadRowsModule,
+    copyRowsModule,
+    groupByModule,
+    explainPlanModule,
+    passingFieldsModule,
+    consumerLoopModule
+  ]
   await Promise.all([loadIndexSteps(), ...modules.map(({ load }) => load())])
   loaded ??= await import("./rareChanges.ts")
   return loaded

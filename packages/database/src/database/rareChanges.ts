@@ -9,5 +9,6 @@ export { downgradeQueue, upgradeQueue } from "../queues/administration/changeMes
 export { changeAll } from "../queues/administration/deadLetters.ts"
 export { deleteGroup } from "../queues/administration/deleteGroup.ts"
 export { countsOf, statusOf } from "../queues/administration/status.ts"
+export { makeSweepRound } from "../queues/consuming/sweepRound.ts"
 export { repairRows } from "../queues/stored/repairRows.ts"
 export { deleteExpiredRows } from "./deleteExpiredRows.ts"

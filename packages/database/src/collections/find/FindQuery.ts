@@ -14,7 +14,8 @@ import type { Keyed, RowFinder, RowQuery } from "../queries/Query.ts"
 import { queryByKeys } from "../queries/queryByKeys.ts"
 import type { ReadAccess } from "../rows/ReadAccess.ts"
 import type { Conditions } from "./conditions.ts"
-import { adviceFor, explainPlan } from "./explain.ts"
+import { adviceFor } from "./explain.ts"
+import { explainPlanModule } from "./explainPlanOnDemand.ts"
 import { emptyFinder, PlannedFinder } from "./PlannedFinder.ts"
 import { positionOf } from "./Positions.ts"
 import type { PlanInput } from "./plan.ts"
@@ -99,6 +100,7 @@ export class FindQuery implements RowQuery {
     await access.shapes.check(definition)
     const reader = new SourceReader(access.shapes, definition, view)
     const input = this.inputOf(view, await reader.usable(declared), hasTotal)
+    const { explainPlan } = explainPlanModule.loaded ?? (await explainPlanModule.load())
     const plan = await reader.run(explainPlan(input, selection.offset + selection.limit + 1))
     return { ...plan, ...adviceFor(definition, declared, terms) }
   }

@@ -1,4 +1,4 @@
-/** Describes the plan of a `find`, and names the index that it lacks. */
+/** Names the index that a `find` lacks. */
 import { hasElements, isFoldedAt } from "../../format/indexPaths.ts"
 import { shown } from "../../format/shown.ts"
 import type { Explanation } from "../contract/find.ts"
@@ -6,13 +6,12 @@ import type { AnyCollection } from "../definitions/Collection.ts"
 import type { IndexFields } from "../definitions/indexEntries.ts"
 import type { Term } from "../ordering/terms.ts"
 import { type Condition, onlyValueOf } from "./conditions.ts"
-import { orderRankOf, type PlanInput, type Planning, planPage, planTotal } from "./plan.ts"
+import { orderRankOf } from "./plan.ts"
 import {
   accessPathOf,
   accessPathsOf,
   differsInSort,
   fixedValueOf,
-  fixesArrays,
   ignoresCase,
   isLookup,
   mergedRangesMax,
@@ -22,31 +21,8 @@ import {
 
 const listed = (fields: ReadonlyArray<string>): string => fields.map((field) => shown(field)).join(", ")
 
-const indexText = (fields: ReadonlyArray<string>): string =>
+export const indexText = (fields: ReadonlyArray<string>): string =>
   fields.length > 1 ? `[${listed(fields)}]` : listed(fields)
-
-const sourceText = ({ path, seeks, used }: Source): string => {
-  const ranges = seeks > 1 ? ` at ${seeks} values` : ""
-  if (path.name !== undefined) return `the index ${indexText(path.fields)}${ranges}`
-  return used.length === 0 ? "all rows" : `the key ${indexText(used)}${ranges}`
-}
-
-export function* explainPlan(input: PlanInput, wanted: number): Planning<Pick<Explanation, "page" | "total">> {
-  const nothing = "read nothing, because no value meets the conditions"
-  if (input.sources.length === 0) return { page: nothing, total: nothing }
-  const testsOf = ({ residual }: Source): string => {
-    const tests = [...new Set(residual.map(({ field }) => shown(field))), ...(input.hasWhere ? ["where"] : [])]
-    return tests.length === 0 ? "" : `, testing ${tests.join(", ")}`
-  }
-  const { method, source } = yield* planPage(input, wanted)
-  const direction = method === "walk" && source.order?.reverse === true ? " in reverse" : ""
-  const verb = method === "walk" && source.order?.isMerged === true ? "merge" : method
-  const page = `${verb} ${sourceText(source)}${direction}${testsOf(source)}`
-  if (method === "sort" && input.hasTotal) return { page, total: "count in the same pass as the page" }
-  const counted = yield* planTotal(input)
-  const readsRows = testsOf(counted) !== "" || !fixesArrays(counted)
-  return { page, total: `${readsRows ? "read" : "count"} ${sourceText(counted)}${testsOf(counted)}` }
-}
 
 /** Returns the shortest lists whose combinations a walk can merge. A list for the first sort field needs no merge. */
 const mergedListsIn = (conditions: ReadonlyArray<Condition>, firstSorted: unknown): ReadonlyArray<Condition> => {
