@@ -224,12 +224,13 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await start("small", "#keys")
     await page.getByRole("radio", { name: "put" }).click()
     await page.getByRole("checkbox", { name: "in a transaction" }).click()
-    await page.getByRole("button", { name: "Add another key" }).click()
-    for (const [i, key] of ["city/CN/a", "city/US/b"].entries()) {
+    for (const [i, key] of ["city/CN/a", "a mistake", "city/US/b"].entries()) {
+      if (i > 0) await page.getByRole("button", { name: "Add another key" }).click()
       await page.getByRole("textbox", { name: "Key" }).nth(i).fill(key)
     }
+    await page.getByRole("button", { name: "Remove this key" }).first().click()
     await page.getByRole("button", { name: "Put" }).click()
-    await page.getByRole("heading", { name: "Done" }).waitFor()
+    await page.getByRole("heading", { name: "2 transactional keys were written" }).waitFor()
     served.play()
     await says(page.getByRole("listitem"), /prewrite.*region 4.*region 16/)
     served.play(2)

@@ -134,7 +134,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
     testMs
   )
 
-  test(
+  huntTest(
     "a seventh tab of one browser loads, and gets a key",
     async () => {
       await using context = await browser.newContext()
@@ -146,7 +146,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
       }
       const last = await context.newPage()
       await last.goto(`${url}#keys?op=get&key=${cityKeys[0]}`)
-      expect(await last.locator(".pairs dd").textContent()).toBe("a city")
+      expect(await last.locator(".pairs .value").textContent()).toBe("a city")
     },
     testMs
   )
@@ -168,12 +168,36 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
         if (first < 100) await link("Next").click()
       }
       expect(keys).toEqual(cityKeys)
+      // The list has no scroll bar of its own.
+      expect(await page.locator(".pairs").evaluate((list) => list.scrollHeight - list.clientHeight)).toBe(0)
       expect(await link("Next").count()).toBe(0)
       await link("First page").click()
       await shows(cityKeys[0])
 
       await page.goto(`${url}#keys?op=scan&key=city/NZ/&end=${cityKeys[50]}`)
       await heading("50 raw keys")
+    },
+    testMs
+  )
+
+  test(
+    "spaces and lines are shown as stored, and only a value that the form can hold is editable",
+    async () => {
+      await using kv = await connectKv(cluster.scheduler.address)
+      const [key, value] = ["note/a  b", "one\n  two\nthree"]
+      const others = [Uint8Array.of(0xff), "x".repeat(5_000), "one\r\ntwo"]
+      await Promise.all([kv.put(key, value), ...others.map((other, at) => kv.put(`note/z${at}`, other))])
+      await page.goto(`${url}#keys?op=scan&key=note/&end=note0&kind=raw`)
+      await heading("4 raw keys")
+      expect(await page.locator(".pairs dt").first().innerText()).toBe(key)
+      expect(await page.locator(".pairs .value").first().innerText()).toBe(value)
+      expect(await page.getByRole("button", { name: "Edit", disabled: true }).count()).toBe(others.length)
+      await page.getByRole("button", { name: "Edit", disabled: false }).click()
+      await page.keyboard.press("Control+End")
+      await page.keyboard.type("\nfour")
+      await press("Put")
+      await heading("The raw key was written")
+      expect(Buffer.from(await kv.get(key)).toString()).toBe(`${value}\nfour`)
     },
     testMs
   )

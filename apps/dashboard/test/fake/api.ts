@@ -1,5 +1,6 @@
 /** The answers to the page's requests, as the scheduler's port gives them. */
 import type { Action, KeyReply, KeyRequest, RegionDetail } from "@reefkv/server"
+import { keyResultText } from "../../../../packages/server/src/dashboard/keyRequests.ts"
 import { elect, split, transact } from "./actors.ts"
 import { addPeer, removePeer } from "./stores.ts"
 import type { Region, World } from "./World.ts"
@@ -81,7 +82,9 @@ export const keys = (world: World, request: KeyRequest): KeyReply => {
       : { text: "the leader holds its lease, so it asks no other peer", elapsedMs: 0.1 },
     { text: `store ${region.leaderStoreId} answers from its engine`, elapsedMs: 0.3 }
   ]
+  const result = { count: writes ? Math.max(1, written.length) : pairs.length, pairs: [] }
   const reply = {
+    summary: keyResultText(request.op, result, request.isTransaction ? "transactional key" : "raw key"),
     pairs: pairs.map(([one, value]) => ({ key: one, value })),
     regionId: region.id,
     storeId: region.leaderStoreId,

@@ -273,8 +273,17 @@ export type KeyRequest = { readonly isTransaction?: boolean } & (
   | { readonly op: "scan"; readonly start: string; readonly end: string; readonly limit: number }
 )
 
+export interface KeyPair {
+  readonly key: string
+  readonly value: string
+  /** True if the value is cut off, or shown with escapes because it is not UTF-8. A put of this text would change it. */
+  readonly isInexact?: boolean
+}
+
 export interface KeyReply {
-  readonly pairs: ReadonlyArray<{ readonly key: string; readonly value: string }>
+  /** What the request has found or changed, with the kind of key: `no such raw key`. */
+  readonly summary: string
+  readonly pairs: ReadonlyArray<KeyPair>
   /** Present if a scan's range has more keys than its limit: the `start` of the next page. */
   readonly next?: string
   /** True if a get, a scan or a delete found no key. Such a delete has changed nothing. */

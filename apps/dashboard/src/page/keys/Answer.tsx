@@ -1,6 +1,6 @@
-import type { KeyReply } from "@reefkv/server"
+import type { KeyPair, KeyReply } from "@reefkv/server"
 import { useMemo } from "react"
-import { counted, duration } from "../parts/format.ts"
+import { duration, sentence } from "../parts/format.ts"
 import { StepList } from "../parts/Steps.tsx"
 import { StoreName } from "../parts/StoreName.tsx"
 import { regionLink } from "../state/route.ts"
@@ -8,26 +8,23 @@ import { storiesOf } from "../state/stories.ts"
 import { useCluster } from "../state/useLive.ts"
 import { isRead, type KeyDraft, kindOf, linkOf } from "./request.ts"
 
-const headingOf = ({ op }: KeyDraft, { isMissing, next, pairs, startTs }: KeyReply): string => {
-  const noun = `${kindOf(startTs !== undefined)} key`
-  if (op === "put") return "Done"
-  if (op === "delete") return isMissing ? `Nothing was deleted: no such ${noun}` : `Deleted the ${noun}`
-  if (pairs.length === 0) return op === "get" ? `No such ${noun}` : `No ${noun}s in this range`
-  return `${counted(pairs.length, noun)}${next === undefined ? "" : ", and more on the next page"}`
-}
+/** A text field turns a carriage return into a line feed, so it cannot hold such a value either. */
+const isEditable = ({ isInexact, value }: KeyPair): boolean => isInexact !== true && !value.includes("\r")
 
 export const Answer = (props: {
   readonly draft: KeyDraft
   readonly reply: KeyReply
   readonly isLaterPage: boolean
+  /** Fills the form with a put of a listed key. */
+  readonly onEdit: (draft: KeyDraft) => void
 }) => {
-  const { draft, isLaterPage, reply } = props
+  const { draft, isLaterPage, onEdit, reply } = props
   const { stores } = useCluster()
   const isTransaction = reply.startTs !== undefined
   const other = kindOf(!isTransaction)
   return (
     <>
-      <h2>{headingOf(draft, reply)}</h2>
+      <h2>{sentence(reply.summary)}</h2>
       {reply.isOfOtherKind && (
         <p className="pages">
           {draft.op === "scan" ? `This range has ${other} keys.` : `A ${other} key has this name.`}{" "}
@@ -41,7 +38,19 @@ export const Answer = (props: {
           {reply.pairs.map((pair) => (
             <div key={pair.key}>
               <dt>{pair.key}</dt>
-              <dd>{pair.value}</dd>
+              <dd className="value">{pair.value}</dd>
+              <dd>
+                <button
+                  type="button"
+                  disabled={!isEditable(pair)}
+                  title={isEditable(pair) ? undefined : "This value is too long for the form, or is not plain text."}
+                  onClick={() =>
+                    onEdit({ op: "put", entries: [{ key: pair.key, value: pair.value }], end: "", isTransaction })
+                  }
+                >
+                  Edit
+                </button>
+              </dd>
             </div>
           ))}
         </dl>

@@ -24,6 +24,21 @@ const Field = (props: {
   </label>
 )
 
+const VALUE_ROWS_MAX = 12
+
+const ValueField = ({ onChange, value }: { readonly value: string; readonly onChange: (value: string) => void }) => (
+  <label className="field">
+    Value
+    <textarea
+      value={value}
+      rows={Math.min(VALUE_ROWS_MAX, value.split("\n").length)}
+      spellCheck={false}
+      autoCapitalize="off"
+      onChange={(event) => onChange(event.target.value)}
+    />
+  </label>
+)
+
 export const KeyForm = (props: {
   readonly draft: KeyDraft
   readonly busy: boolean
@@ -36,6 +51,10 @@ export const KeyForm = (props: {
   const shown = several ? entries : entries.slice(0, 1)
   const change = (at: number, part: Partial<Entry>): void => {
     const [first, ...others] = entries.map((entry, i) => (i === at ? { ...entry, ...part } : entry))
+    onChange({ ...draft, entries: [first ?? blank, ...others] })
+  }
+  const remove = (at: number): void => {
+    const [first, ...others] = entries.toSpliced(at, 1)
     onChange({ ...draft, entries: [first ?? blank, ...others] })
   }
   const send = (event: FormEvent): void => {
@@ -54,9 +73,14 @@ export const KeyForm = (props: {
             required={op !== "scan"}
             onChange={(key) => change(i, { key })}
           />
-          {op === "put" && <Field label="Value" value={entry.value} onChange={(value) => change(i, { value })} />}
+          {op === "put" && <ValueField value={entry.value} onChange={(value) => change(i, { value })} />}
           {op === "scan" && (
             <Field label="End key (optional)" value={draft.end} onChange={(end) => onChange({ ...draft, end })} />
+          )}
+          {i > 0 && (
+            <button type="button" onClick={() => remove(i)}>
+              Remove this key
+            </button>
           )}
         </div>
       ))}

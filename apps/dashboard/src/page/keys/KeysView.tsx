@@ -1,6 +1,7 @@
 /** Reads and writes keys, and shows the way that each request took. */
 import type { KeyReply } from "@reefkv/server"
-import { useEffect, useState } from "react"
+import { useEffect, useRef, useState } from "react"
+import { flushSync } from "react-dom"
 import { Pending } from "../collections/parts.tsx"
 import { api, messageOf } from "../state/api.ts"
 import { open, partsOf, useHash } from "../state/route.ts"
@@ -15,7 +16,12 @@ const readKeys = (hash: string): Promise<KeyReply> => {
 }
 
 /** Runs the get or the scan of an address, and tells `onKind` which kind of keys the cluster has searched. */
-const Read = ({ hash, onKind }: { readonly hash: string; readonly onKind: (isTransaction: boolean) => void }) => {
+const Read = (props: {
+  readonly hash: string
+  readonly onKind: (isTransaction: boolean) => void
+  readonly onEdit: (draft: KeyDraft) => void
+}) => {
+  const { hash, onEdit, onKind } = props
   const answer = useAnswer(readKeys, hash)
   const reply = answer.value
   const { query } = partsOf(hash)
@@ -23,7 +29,7 @@ const Read = ({ hash, onKind }: { readonly hash: string; readonly onKind: (isTra
     if (reply !== undefined) onKind(reply.startTs !== undefined)
   }, [reply, onKind])
   return reply ? (
-    <Answer draft={draftOf(query)} reply={reply} isLaterPage={query.has("from")} />
+    <Answer draft={draftOf(query)} reply={reply} isLaterPage={query.has("from")} onEdit={onEdit} />
   ) : (
     <Pending {...answer} />
   )
@@ -51,6 +57,12 @@ export const KeysView = () => {
   const draft = { ...visit.draft, isTransaction: visit.draft.isTransaction ?? wasTransaction }
   const isWriting = write !== undefined && write.value === undefined && write.error === undefined
 
+  const form = useRef<HTMLElement>(null)
+  const edit = (next: KeyDraft): void => {
+    // The value's field exists only after the form shows the put.
+    flushSync(() => setVisit({ ...visit, draft: next }))
+    form.current?.querySelector("textarea")?.focus()
+  }
   const send = async (): Promise<void> => {
     open(linkOf(draft))
     setSends(sends + 1)
@@ -66,7 +78,7 @@ export const KeysView = () => {
   }
   return (
     <div className="columns near">
-      <section aria-labelledby="keys">
+      <section aria-labelledby="keys" ref={form}>
         <h2 id="keys">Keys</h2>
         <KeyForm
           draft={draft}
@@ -79,11 +91,11 @@ export const KeysView = () => {
         {isWriting ? (
           <p className="empty">Writing …</p>
         ) : write?.value !== undefined ? (
-          <Answer draft={write.draft} reply={write.value} isLaterPage={false} />
+          <Answer draft={write.draft} reply={write.value} isLaterPage={false} onEdit={edit} />
         ) : write !== undefined ? (
           <Pending {...write} />
         ) : isRead(inAddress) && query.has("key") ? (
-          <Read key={sends} hash={hash} onKind={setWasTransaction} />
+          <Read key={sends} hash={hash} onKind={setWasTransaction} onEdit={edit} />
         ) : (
           <p className="empty">
             The result appears here, with the steps of the request and the region and store that served it.
