@@ -37,6 +37,10 @@ const reasonsTable = (reasons: Readonly<Record<string, ReasonFacts>>): string =>
 export const errorsPage = (): string =>
   page("Errors", "packages/database/src/errors/errorReasons.ts", [
     "Both classes of errors have a `reason` for programs and a `message` for people. An error that the function of a transaction throws is passed on unchanged, and nothing is written.",
+    "To log an error or an event as JSON, convert the error with `inspect` of `node:util`, and bigints with `String`. `JSON.stringify` omits an error's message, and throws for a bigint in a `key`.",
+    "## Refused arguments",
+    "Unknown options and surplus arguments are refused with `invalid-argument`. So is an option for a directory, a token, a key or an endpoint that is present but undefined or empty, as from an unset environment variable.",
+    'Methods still work as callbacks, as in `ids.map(table.get)` and `process.once("SIGTERM", db.close)`. So an argument is ignored if a callback could receive it, such as the `{ signal }` of a stream. It is refused if it could also be a limit, a group or options, as in `Array.from(filters, table.list)`, or a string from `then` for `queue.pause`. Wrap such a method in an arrow function.',
     "## Calls that commit in parts",
     "Outside a transaction, these calls commit in several transactions: `delete` of a list, its `update` and `patch` with `batchSize`, `clear` of an unreferenced collection, `load`, `copyFrom`, a queue's `purge`, `purgeGroup`, `deleteGroup`, `resendAll`, `discardAll` and `discardGroup`, `db.deleteCounters`, `db.deleteExpired`, and `clear` of the adapters. If such a call fails after a commit, the error's `rowsChanged` is the number of rows or messages that it has committed, whatever the reason is. These changes stay, so repeating an `update` applies it to those rows again. If the call has committed no row, `rowsChanged` is undefined.",
     "The count is exact, unless the reason is `undetermined`: the rows of one more transaction may then have been committed too. `putMany`, `insertMany`, `createMany` and `deleteMany` of a collection write all rows or none.",

@@ -1,7 +1,7 @@
 /** Runs the examples of README.md and the guides. Each must print its `// →` comments, or pass as a test. */
 import { expect, spyOn, test } from "bun:test"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { basename, join } from "node:path"
+import { basename, dirname, join } from "node:path"
 
 /** The blocks of this chapter are the steps of one story, which mistakes/guide.system.test.ts runs. */
 const story = /^## Find, reproduce and fix a bug\n.*?(?=^## )/ms
@@ -16,15 +16,16 @@ const examplesIn = (path: string) =>
 const guide = (name: string) => `../../../docs/guide/${name}.md`
 const exampleCounts = {
   "../../../packages/reefkv/README.md": 2,
-  "../../../docs/reference/collections.md": 3,
+  "../../../docs/reference/collections.md": 4,
+  "../../../docs/reference/jobs.md": 1,
   "../../../docs/internals/find.md": 1,
   [guide("adapters")]: 4,
-  [guide("collections")]: 9,
+  [guide("collections")]: 8,
   [guide("deploys")]: 1,
   [guide("effect")]: 4,
   [guide("expiry")]: 2,
   [guide("from-sql")]: 6,
-  [guide("jobs")]: 5,
+  [guide("jobs")]: 4,
   [guide("live")]: 2,
   [guide("simulate")]: 1,
   [guide("sql")]: 2,
@@ -32,7 +33,9 @@ const exampleCounts = {
   [guide("transactions")]: 5
 }
 const examples = Object.keys(exampleCounts).flatMap((path) =>
-  examplesIn(path).map((example, i) => [`${basename(path)}, example ${i + 1}`, example] as const)
+  examplesIn(path).map(
+    (example, i) => [`${basename(dirname(path))}/${basename(path)}, example ${i + 1}`, example] as const
+  )
 )
 
 test.each(Object.entries(exampleCounts))("the examples of %s are found", (path, count) => {

@@ -18,7 +18,7 @@ test("without a fault, every call succeeds", async () => {
   expect(ends.filter(({ reason }) => reason !== undefined)).toEqual([])
 }, 120_000)
 
-/** The waits beyond the timeout, as docs/guide/transactions.md states them. */
+/** The waits beyond the timeout, as docs/reference/transactions.md states them. */
 const extraMsOf = ({ name, reason }): number => {
   // The call waits until other processes have seen the references.
   if (name === "db.checkReferences" && reason === undefined) return clusterLeaseMs

@@ -40,7 +40,7 @@ export const kvErrorReasons: Readonly<Record<KvErrorReason, ReasonFacts>> = {
   },
   undetermined: {
     meaning:
-      "A write was sent, but its answer was lost. The write may have been applied or not. A later read gives the final answer, with [a few exceptions](../guide/transactions.md#unknown-outcomes) such as raw writes and a close. A call that is not atomic, such as `clear`, also has this reason if it times out, conflicts, or loses its connection after a part of its writes.",
+      "A write was sent, but its answer was lost. The write may have been applied or not. A later read gives the final answer, with [a few exceptions](transactions.md#reads-after-an-unknown-outcome) such as raw writes and a close. A call that is not atomic, such as `clear`, also has this reason if it times out, conflicts, or loses its connection after a part of its writes.",
     mayBeWritten: true,
     retry: "Only if writing twice does no harm. Otherwise read first."
   },

@@ -106,7 +106,10 @@ export const suites: ReadonlyArray<Suite> = [
 ]
 
 /** The release's pages whose examples have moved, with the pages on which today's tests run them. */
-export const movedExamples: Readonly<Record<string, ReadonlyArray<string>>> = {}
+export const movedExamples: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "docs/guide/collections.md": ["docs/guide/collections.md", "docs/reference/collections.md"],
+  "docs/guide/jobs.md": ["docs/guide/jobs.md", "docs/reference/jobs.md"]
+}
 
 /** Pages whose code blocks are fragments, or need other languages or tools. The check of names covers their commands and options. */
 export const withoutSuite: ReadonlyArray<string> = [
