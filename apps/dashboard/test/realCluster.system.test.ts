@@ -252,7 +252,7 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
   )
 
   test(
-    "the demo's cities are found by city and by country",
+    "the demo's cities are found by city and by country, and Keys refuses to change them",
     async () => {
       await using db = await connect(cluster.scheduler.address)
       await fillCollections(db, [
@@ -271,6 +271,12 @@ describe.skipIf(chromiumPath === undefined)("the page of a real cluster", () => 
         await link(keys[0]).waitFor()
         expect(await page.locator("tbody th").allTextContents()).toEqual(keys)
       }
+      const shapeKey = `0x${Buffer.from("\x02demo_cities\x00\x15\x02").toString("hex")}`
+      await page.goto(`${url}#keys?op=delete&key=${shapeKey}&kind=transactional`)
+      await press("Delete")
+      await shows('belongs to the collection "demo_cities"')
+      await link("Open demo_cities in Collections").click()
+      await link("[1]").waitFor()
     },
     testMs
   )

@@ -5,6 +5,7 @@ import type { ConnectKeys } from "@reefkv/server"
 import { Effect, Stream } from "effect"
 import { changeQueue } from "../queues/changeQueue.ts"
 import { collectionsOver } from "./collections.ts"
+import { keyOwner } from "./keyOwner.ts"
 
 const timeoutMs = 10_000
 
@@ -20,6 +21,7 @@ export const connectKeys: ConnectKeys = ({ apiVersion, endpoint }) =>
         ...(apiVersion === "V1TTL" ? { queues: Effect.succeed([]) } : {}),
         changeQueue: (change) => changeQueue({ clients: { raw, txn }, isEmbedded: false }, change)
       },
+      ownerOf: (key) => keyOwner(txn.snapshot(), key),
       raw: {
         get: (key) => raw.get(key),
         put: (key, value) => raw.put(key, value),

@@ -314,4 +314,6 @@ export type Action =
  */
 export interface Refusal {
   readonly error: string
+  /** The collection or queue that owns a key which the request would have changed. */
+  readonly collection?: string | undefined
 }

@@ -7,6 +7,7 @@
  */
 import type { SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Result, Schema, type Scope } from "effect"
+import type { Refusal } from "../contract/dashboard.ts"
 import type { ProcessEvents } from "../events/ProcessEvent.ts"
 import type { HttpHandler } from "../port/HttpServer.ts"
 import { idParam, jsonBody, type Route, refuse, routesHandler } from "../port/Routes.ts"
@@ -15,7 +16,7 @@ import { type BrowseFailure, type Collections, collectionRoutes, refusalOf } fro
 import { compact, refusal } from "./compact.ts"
 import { type DashboardFiles, makeFileHandler } from "./DashboardFiles.ts"
 import { foreignRequest } from "./guard.ts"
-import { type ConnectKeys, makeKeyAccess } from "./KeyAccess.ts"
+import { type ConnectKeys, makeKeyAccess, OwnedKey } from "./KeyAccess.ts"
 import { makeLiveFeed } from "./LiveFeed.ts"
 import { makeQueueChanges } from "./queueChanges.ts"
 import { regionDetail } from "./regionDetail.ts"
@@ -126,7 +127,11 @@ export const makeDashboard = Effect.fnUntraced(function* (options: {
         Effect.gen(function* () {
           const asked = yield* body(KeyBody, yield* jsonBody(request))
           if (keys === undefined) return yield* noClient
-          return compact(yield* Effect.mapError(keys.run(asked), refusalOf))
+          const reply = yield* Effect.result(keys.run(asked))
+          if (Result.isSuccess(reply)) return compact(reply.success)
+          const { failure } = reply
+          if (!(failure instanceof OwnedKey)) return yield* Effect.fail(refusalOf(failure))
+          return compact({ error: failure.message, collection: failure.collection } satisfies Refusal, failure.status)
         })
     },
     /** Performs the action of a button in the dashboard. */

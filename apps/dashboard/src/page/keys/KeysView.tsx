@@ -3,7 +3,8 @@ import type { KeyReply } from "@reefkv/server"
 import { useEffect, useRef, useState } from "react"
 import { flushSync } from "react-dom"
 import { Pending } from "../collections/parts.tsx"
-import { api, messageOf } from "../state/api.ts"
+import { listLink } from "../collections/route.ts"
+import { api, BadRequest, messageOf } from "../state/api.ts"
 import { open, partsOf, useHash } from "../state/route.ts"
 import { type Answer as Outcome, useAnswer } from "../state/useAnswer.ts"
 import { Answer } from "./Answer.tsx"
@@ -35,12 +36,30 @@ const Read = (props: {
   )
 }
 
+interface Written extends Outcome<KeyReply> {
+  /** The collection or queue that owns a key of a refused write. */
+  readonly collection?: string | undefined
+}
+
+const Refused = ({ collection, ...outcome }: Written) => (
+  <>
+    <Pending {...outcome} />
+    {collection !== undefined && (
+      <p className="pages">
+        <a href={listLink(collection)}>
+          Open <bdi>{collection}</bdi> in Collections
+        </a>
+      </p>
+    )}
+  </>
+)
+
 /** What the user has typed and written at one address. It ends when the browser goes to another address. */
 interface Visit {
   readonly hash: string
   readonly draft: KeyDraft
   /** A write with neither a value nor an error is still running. */
-  readonly write?: Outcome<KeyReply> & { readonly draft: KeyDraft }
+  readonly write?: Written & { readonly draft: KeyDraft }
 }
 
 export const KeysView = () => {
@@ -69,9 +88,12 @@ export const KeysView = () => {
     if (isRead(draft)) return setVisit({ hash: location.hash, draft })
     const started = { draft }
     setVisit({ hash: location.hash, draft, write: started })
-    const outcome: Outcome<KeyReply> = await api.keys(requestOf(draft)).then(
+    const outcome: Written = await api.keys(requestOf(draft)).then(
       (value) => ({ value }),
-      (failure: unknown) => ({ error: messageOf(failure) })
+      (failure: unknown) => ({
+        error: messageOf(failure),
+        collection: failure instanceof BadRequest ? failure.collection : undefined
+      })
     )
     if (outcome.value !== undefined) setWasTransaction(outcome.value.startTs !== undefined)
     setVisit((now) => (now.write === started ? { ...now, write: { draft, ...outcome } } : now))
@@ -93,7 +115,7 @@ export const KeysView = () => {
         ) : write?.value !== undefined ? (
           <Answer draft={write.draft} reply={write.value} isLaterPage={false} onEdit={edit} />
         ) : write !== undefined ? (
-          <Pending {...write} />
+          <Refused {...write} />
         ) : isRead(inAddress) && query.has("key") ? (
           <Read key={sends} hash={hash} onKind={setWasTransaction} onEdit={edit} />
         ) : (

@@ -28,7 +28,15 @@ const keyHeader = (): Record<string, string> => {
 }
 
 /** The server has rejected the request itself (status 4xx), so repeating the request would not help. */
-export class BadRequest extends Error {}
+export class BadRequest extends Error {
+  /** The collection or queue to which the refusal points. */
+  readonly collection: string | undefined
+
+  constructor(message: string, collection: string | undefined) {
+    super(message)
+    this.collection = collection
+  }
+}
 
 const request = async <A>(path: string, body?: unknown): Promise<A> => {
   const init =
@@ -45,7 +53,7 @@ const request = async <A>(path: string, body?: unknown): Promise<A> => {
   if (response.ok) return (await response.json()) as A
   const refusal = (await response.json().catch(() => undefined)) as Refusal | undefined
   const message = refusal?.error ?? `the server answered with status ${response.status}`
-  throw response.status < 500 ? new BadRequest(message) : new Error(message)
+  throw response.status < 500 ? new BadRequest(message, refusal?.collection) : new Error(message)
 }
 
 export const api = {
