@@ -65,3 +65,33 @@ test("no key of the package can be changed, and the refusal names its owner", ()
       expect(await ask({ op: "delete", key })).toMatchObject({ summary: "deleted the transactional key" })
     }
   }))
+
+test("both kinds of keys can be read in any order, but a raw write beside transactional keys is refused", () =>
+  withCluster(async (ask) => {
+    const raw = { key: "a", isTransaction: false }
+    const summaries = []
+    for (const request of [
+      { op: "get", ...raw },
+      { op: "get", key: "a" },
+      { op: "put", ...raw, value: "1" },
+      { op: "delete", ...raw },
+      { op: "put", key: "a", value: "2" },
+      { op: "get", ...raw },
+      { op: "put", ...raw, value: "3" },
+      { op: "delete", ...raw }
+    ]) {
+      const { error, summary } = await ask(request)
+      summaries.push(summary ?? error)
+    }
+    const refusal = expect.stringContaining("a raw write can damage them")
+    expect(summaries).toEqual([
+      "no such raw key",
+      "no such transactional key",
+      "the raw key was written",
+      "deleted the raw key",
+      "the transactional key was written",
+      "no such raw key",
+      refusal,
+      refusal
+    ])
+  }))
