@@ -1,10 +1,9 @@
-import { expect, spyOn, test } from "bun:test"
+import { expect, test } from "bun:test"
 import { join } from "node:path"
 import { checkCheckout, obstacleOf, runTrials } from "../src/micro/against.ts"
 import { differenceOf } from "../src/micro/difference.ts"
 import { resultOf } from "../src/micro/results.ts"
 import { sample } from "../src/micro/sample.ts"
-import { printResults } from "../src/micro/tables.ts"
 import { seededRandom } from "../src/process/seeded.ts"
 
 const row = { name: "get", variant: "sqlite", items: 2, unit: "get", revision: 1, waitsForDisk: false }
@@ -57,21 +56,3 @@ test("--against refuses a path that is not a checkout", () => {
   expect(() => checkCheckout(join(root, "missing"))).toThrow("does not exist")
   expect(() => checkCheckout(join(root, "bench"))).toThrow("is not the root of a ReefKV checkout")
 })
-
-test.each([[["sqlite", ""]], [["sqlite", "memory", ""]]])(
-  "each figure is printed once for the variants %j",
-  (variants) => {
-    const trial = { samplesMs: [1, 2], wallMs: 10, cpuMs: 4, blockedMs: 5 }
-    const results = variants.map((variant, i) => ({
-      ...resultOf({ ...row, variant }, [trial], undefined),
-      p50Micros: 701 + i,
-      itemsPerSecond: 801 + i,
-      samples: 901 + i
-    }))
-    using log = spyOn(console, "log").mockImplementation(() => {})
-    printResults(results)
-    const figures = log.mock.calls.join("\n").match(/\b[789]0\d\b/g)
-    const expected = results.flatMap((one) => [one.p50Micros, one.itemsPerSecond, one.samples].map(String))
-    expect(figures.toSorted()).toEqual(expected.toSorted())
-  }
-)

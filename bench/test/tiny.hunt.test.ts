@@ -13,6 +13,11 @@ const expectRows = (rows, count: number, isRight): void => {
 }
 
 const checks = {
+  micro: ({ results }, output) => {
+    expect(new Set(results.map(({ variant }) => variant))).toEqual(new Set(["sqlite", "rocksdb", "memory", ""]))
+    expectRows(results, results.length, (row) => row.samples >= 10 && row.p50Micros > 0)
+    expect(output).toMatch(/^operation +item +mean µs\/item/m)
+  },
   cluster: ({ results }) => expectRows(results, 4, (row) => row.errors === 0 && row.keysPerSecond > 0),
   path: ({ columns, results: [{ rows }] }) => {
     expect(rows.map(({ store }) => store).sort()).toEqual(["follower", "follower", "leader"])
@@ -69,14 +74,14 @@ const checks = {
 }
 
 test("each benchmark has a check", () => {
-  // All of micro runs as a command of the README, and grow and ycsb have files of their own.
-  expect([...Object.keys(checks), "grow", "micro", "ycsb"].sort()).toEqual(benchNames.toSorted())
+  // grow and ycsb have files of their own.
+  expect([...Object.keys(checks), "grow", "ycsb"].sort()).toEqual(benchNames.toSorted())
 })
 
 describe.skipIf(process.platform !== "linux")("--tiny", () => {
   let run: Awaited<ReturnType<typeof runTiny>>
   beforeAll(async () => {
-    run = await runTiny(Object.keys(checks))
+    run = await runTiny(Object.keys(checks), "--full")
   }, timeoutMs)
   test.each(Object.keys(checks))("%s", (name) => checks[name](run.json[name], run.output))
 })
@@ -87,7 +92,7 @@ describe("micro with a module", () => {
   test(
     "its engine stands beside the others",
     async () => {
-      expect((await run("put")).output).toMatch(/^benchmark .* memory µs .* \.\/forgetfulEngine\.ts µs/m)
+      expect((await run("put")).output).toMatch(/^ +operation +memory +forgetful$/m)
     },
     timeoutMs
   )
@@ -143,6 +148,7 @@ test.each([
   ["app", "--plant 10", "bench app does not use --plant"],
   ["app", "--paired --against ../.. --rounds 3", "bench app does not use --rounds"],
   ["split", "--against .", "bench split does not use --against"],
+  ["micro", "--full --against ../..", "bench micro does not use --full"],
   ["micro", "--rounds 3", "bench micro does not use --rounds"],
   ["failover", "--rate 20 --kills 1", "bench failover does not use --kills"],
   ["backup", "--only manual --against .", "bench backup does not use --against"],

@@ -7,7 +7,7 @@ test("the help of one benchmark has only its options", () => {
     usageOf(["micro"])
       .match(/(?<=^ {2}--)\S+/gm)
       .join(" ")
-  ).toBe("json tiny directory engines only time against rounds")
+  ).toBe("json tiny directory engines config full only time against rounds")
 })
 
 test.each([...benchNames])("the help of %s has its section", (name) => {

@@ -34,6 +34,7 @@ export interface Part {
 
 export interface Row extends Pick<Micro, "name" | "items" | "unit"> {
   readonly variant: string
+  readonly label: string
   readonly revision: number
   readonly waitsForDisk: boolean
 }
@@ -41,6 +42,8 @@ export interface Row extends Pick<Micro, "name" | "items" | "unit"> {
 export interface RunnerOptions {
   readonly root: string
   readonly engines: ReadonlyArray<string>
+  /** For the rows that choose no size of their own. Without it, each engine has its default. */
+  readonly cacheBytes: number | undefined
   /** The parent of the data directories. */
   readonly directory: string
 }
@@ -60,13 +63,17 @@ export interface Runner {
 export const titleOf = ({ name, variant }: Pick<Row, "name" | "variant">): string =>
   variant === "" ? name : `${variant}: ${name}`
 
-export const makeRunner = async ({ directory, engines, root }: RunnerOptions): Promise<Runner> => {
+const withCache = (factory: EngineFactory, cacheBytes: number | undefined): EngineFactory =>
+  cacheBytes === undefined ? factory : { ...factory, layer: (files) => factory.layer({ cacheBytes, ...files }) }
+
+export const makeRunner = async ({ cacheBytes, directory, engines, root }: RunnerOptions): Promise<Runner> => {
   const folder = join(root, "bench/src/micro")
   const { Effect }: typeof import("effect") = await import(Bun.resolveSync("effect", folder))
   const { loadEngine }: typeof import("@reefkv/node") = await import(entryIn(root, "process", "node"))
   const kept: typeof import("./Suite.ts") = await import(join(folder, "Suite.ts"))
   const factories = new Map<string, EngineFactory>()
-  for (const engine of engines) factories.set(engine, await Effect.runPromise(loadEngine(engine)))
+  for (const engine of engines)
+    factories.set(engine, withCache(await Effect.runPromise(loadEngine(engine)), cacheBytes))
 
   let stack = new AsyncDisposableStack()
   let current: { readonly suite: Suite; readonly variant: string; isPrepared: boolean } | undefined
@@ -94,8 +101,9 @@ export const makeRunner = async ({ directory, engines, root }: RunnerOptions): P
       const suite = await openSuite(factory, own)
       stack.defer(suite.close)
       current = { suite, variant, isPrepared: false }
-      return suite.benches.map(({ items, name, revision = 1, unit, waitsForDisk = false }) => ({
+      return suite.benches.map(({ items, name, label = name, revision = 1, unit, waitsForDisk = false }) => ({
         name,
+        label,
         variant,
         items,
         unit,

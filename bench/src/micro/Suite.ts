@@ -1,8 +1,10 @@
 /** The description of a micro benchmark. */
 
 export interface Micro {
-  /** The measured operation, for example "engine put 64". */
+  /** The measured operation, for example "engine put 64". `--against` finds the same row of another checkout by it. */
   readonly name: string
+  /** A short name for the table of the engines, which has no column for `unit`. The default is `name`. */
+  readonly label?: string
   /** Number of items per call, to compute the time per item. */
   readonly items: number
   /** The name of an item: "put", "entry", "node". */

@@ -9,6 +9,7 @@
 import { existsSync, readFileSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { type Difference, differenceOf } from "./difference.ts"
+import type { Progress } from "./progress.ts"
 import { type Part, type Row, type Runner, type RunnerOptions, titleOf } from "./Runner.ts"
 import { type MicroResult, measureRow, resultOf, samplesMin, warmUpMsOf } from "./results.ts"
 import type { Footprint } from "./Suite.ts"
@@ -36,6 +37,7 @@ export interface AgainstOptions extends RunnerOptions {
   readonly isChosen: (row: Row) => boolean
   readonly rounds: number
   readonly timeMs: number
+  readonly progress: Progress
 }
 
 /** Returns the absolute path. */
@@ -80,12 +82,12 @@ interface Tally {
 type Pair = readonly [Runner, Runner]
 
 export const compareCheckouts = async (options: AgainstOptions): Promise<Compared> => {
-  const { directory, engines, otherRoot, parts, root, rounds, timeMs } = options
+  const { cacheBytes, directory, engines, otherRoot, parts, progress, root, rounds, timeMs } = options
   const tallies: Array<Tally> = []
   const isComparable = ({ obstacle }: Tally): boolean => obstacle === undefined
   for (let round = 0; round < rounds && (round === 0 || tallies.some(isComparable)); round++) {
     await using stack = new AsyncDisposableStack()
-    const start = (at: string) => startRunner({ root: at, engines, directory }, stack)
+    const start = (at: string) => startRunner(at, { root: at, engines, cacheBytes, directory }, stack)
     const pair: Pair = await Promise.all([start(root), start(otherRoot)])
     for (const part of parts) {
       const ofPart = () => tallies.filter((tally) => tally.part === part)
@@ -93,11 +95,11 @@ export const compareCheckouts = async (options: AgainstOptions): Promise<Compare
       const [own, other] = await Promise.all([pair[0].open(part), pair[1].open(part)])
       if (round === 0) tallies.push(...talliesOf(part, own, other).filter(({ row }) => options.isChosen(row)))
       for (const tally of ofPart()) {
-        if (isComparable(tally)) {
-          process.stderr.write(`  round ${round + 1}/${rounds}, ${part.position} ${titleOf(tally.row)}\n`)
-          await runTrials(pair, tally, timeMs)
-        } else if (round === 0 && tally.obstacle !== "only in the other checkout")
-          tally.alone = await measureRow(pair[0], part, tally.row, timeMs)
+        const isAlone = round === 0 && !isComparable(tally) && tally.obstacle !== "only in the other checkout"
+        if (!isAlone && !isComparable(tally)) continue
+        progress.show(`round ${round + 1}/${rounds}, ${part.position} ${titleOf(tally.row)}`)
+        if (isAlone) tally.alone = await measureRow(pair[0], tally.row, timeMs)
+        else await runTrials(pair, tally, timeMs)
       }
       await Promise.all(pair.map((runner) => runner.close()))
     }

@@ -77,13 +77,22 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
       }
       return drive(engine.write(batch, { sync: false }))
     }
-    return { name: `engine put, batches of ${items}`, items, unit: "put", waitsForDisk: true, run, check: checkWrite }
+    return {
+      name: `engine put, batches of ${items}`,
+      label: `put, batches of ${items}`,
+      items,
+      unit: "put",
+      waitsForDisk: true,
+      run,
+      check: checkWrite
+    }
   }
   return [
     put(1),
     put(64),
     {
       name: "engine get of the latest state",
+      label: "get",
       items: 64,
       unit: "get",
       run: () => {
@@ -93,6 +102,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
     },
     {
       name: "engine getMany of 64",
+      label: "getMany of 64",
       items: 64,
       unit: "get",
       run: () => {
@@ -103,6 +113,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
     },
     {
       name: "engine scan of 100",
+      label: "scan of 100",
       items: 100,
       unit: "entry",
       run: () => {
@@ -116,6 +127,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
     },
     {
       name: "engine snapshot, one get",
+      label: "snapshot, one get",
       items: 1,
       unit: "snapshot",
       run: () => drive(Effect.scoped(Effect.map(engine.snapshot, (view) => keep(view.get("default", key()))))),
@@ -123,6 +135,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
     },
     {
       name: "engine range delete of 100, put back",
+      label: "delete range, put back",
       items: 100,
       unit: "entry",
       waitsForDisk: true,
@@ -137,6 +150,7 @@ const engineBenches = (engine: EngineService): ReadonlyArray<Micro> => {
     },
     {
       name: "engine approximateSize of a tenth",
+      label: "size estimate, per call",
       items: 1,
       unit: "call",
       run: () => keep(engine.approximateSize(range(keys / 10))),
@@ -174,9 +188,21 @@ const logBenches = (raftLog: RaftLogService): ReadonlyArray<Micro> => {
   }
   const common = { unit: "entry", waitsForDisk: true, check }
   return [
-    { name: "raft log append, 1 entry", items: 1, ...common, run: append(1, 1, 1) },
-    { name: "raft log append, 64 entries of a group", items: 64, ...common, run: append(2, 1, 64) },
-    { name: "raft log append, an entry of 64 groups", items: 64, ...common, run: append(1_000, 64, 1) }
+    { name: "raft log append, 1 entry", label: "log append of 1", items: 1, ...common, run: append(1, 1, 1) },
+    {
+      name: "raft log append, 64 entries of a group",
+      label: "log append of 64",
+      items: 64,
+      ...common,
+      run: append(2, 1, 64)
+    },
+    {
+      name: "raft log append, an entry of 64 groups",
+      label: "log append, 64 groups",
+      items: 64,
+      ...common,
+      run: append(1_000, 64, 1)
+    }
   ]
 }
 
@@ -201,6 +227,7 @@ export const splitCheckSuite = async (factory: EngineFactory, directory: string)
   }
   const bench: Micro = {
     name: "split check of a region of 64 MiB",
+    label: "split check of 64 MiB",
     items: regionKeys,
     unit: "entry",
     // Revision 1 includes the pauses.
@@ -229,6 +256,7 @@ const digestCheck = (factory: EngineFactory, directory: string): Suite => {
   const bytesPerValue = keyOf(0).length * (1 + shortRows) + valueBytes + shortRows * shortValue.length
   const bench: Micro = {
     name: "check of the digests",
+    label: "check digests, per MB",
     items: (values * bytesPerValue) / 1e6,
     unit: "MB",
     run: async () => keep(await Effect.runPromise(verifyRows(store!.engine))),

@@ -1,5 +1,5 @@
 /** Measures a row, and converts its samples into the figures of the tables and the JSON. */
-import { type Part, type Row, type Runner, titleOf } from "./Runner.ts"
+import type { Row, Runner } from "./Runner.ts"
 import type { Footprint } from "./Suite.ts"
 import { statisticsOf, type Trial } from "./sample.ts"
 
@@ -58,8 +58,7 @@ export const resultOf = (row: Row, trials: ReadonlyArray<Trial>, footprint: Foot
 
 export const warmUpMsOf = (timeMs: number): number => timeMs / 4
 
-export const measureRow = async (runner: Runner, part: Part, row: Row, timeMs: number): Promise<MicroResult> => {
-  process.stderr.write(`  ${part.position} ${titleOf(row)}\n`)
+export const measureRow = async (runner: Runner, row: Row, timeMs: number): Promise<MicroResult> => {
   await runner.prepare(row.name, warmUpMsOf(timeMs))
   const trial = await runner.sample(row.name, timeMs, samplesMin)
   return resultOf(row, [trial], await runner.finish(row.name))

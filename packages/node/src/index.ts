@@ -28,6 +28,7 @@ export { addressOf } from "./settings/address.ts"
 export { StartError } from "./settings/command.ts"
 export { encodingFlag } from "./settings/encodingFlag.ts"
 export { fileProblem } from "./settings/fileProblem.ts"
+export { readStoreConfig } from "./settings/readStoreConfig.ts"
 export { textFlag } from "./settings/textFlag.ts"
 export {
   dataVariables,

@@ -125,9 +125,9 @@ testCommands(["bun run test"], async (start) => {
 testCommands(["bun run bench micro"], async (start) => {
   const bench = start("--tiny")
   const tables = await stdoutOf(bench)
-  expect(tables).toMatch(/^benchmark .* sqlite µs .* rocksdb µs .* memory µs/m)
-  expect(tables).toMatch(/^engine put, batches of 64 +put( +[\d.,]+){6}$/m)
-  expect((await bench.ended).stderr).toContain("1/9 sqlite: engine put")
+  expect(tables).toMatch(/^ +operation +sqlite +rocksdb +memory$/m)
+  expect(tables).toMatch(/^[ =?] put, batches of 64( +[\d.]+ +[±>]\d+% +[\d.]+×){3}$/m)
+  expect((await bench.ended).stderr).toContain("row 1/11: put, batches of 1")
 })
 
 testCommands([`npx -y --allow-scripts=bun ${packageManager}`], async (start) => {
