@@ -201,7 +201,7 @@ const playground = Command.make("playground", flags, (input) =>
       if (terminal.isLive) yield* Effect.forkScoped(watchCluster(cluster.endpoints, terminal.show))
       const scheme = Option.isSome(input.tls) ? "https" : "http"
       const url = `${scheme}://${cluster.schedulerAddress}`
-      if (!input.exit) terminal.hints([`dashboard: ${url}/dashboard/`])
+      if (!input.exit) terminal.hints([`dashboard: ${url}/dashboard/`, ...(terminal.isLive ? [startingHint] : [])])
       yield* Effect.gen(function* () {
         const first = firstWrite(terminal)
         // In one process, starting the other stores at the same time would delay the first write. With an existing data
@@ -211,19 +211,23 @@ const playground = Command.make("playground", flags, (input) =>
         const version = yield* readApiVersion({ endpoints: cluster.endpoints })
         const dataSet = named ?? defaultDataSet(version)
         const replicas = Math.min(replicasMax, input.stores)
-        if (dataSet !== "none")
-          yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet, input.encoding)), replicas, terminal)
-        if (input.exit) return
-        if (dataSet === "cities" && (version === "V2" || version === "DUAL")) {
+        const client = yield* RawClient
+        // A replica that misses the first splits needs a snapshot of every region.
+        if (dataSet !== "none") yield* awaitReplicas(client, replicas)
+        // The collections come first: they take a moment, and the load of the cities takes much longer.
+        if (dataSet === "cities" && !input.exit && (version === "V2" || version === "DUAL")) {
           // Loading the library at the start would delay the first write.
           const { addCollections } = yield* Effect.promise(() => import("./collections.ts"))
           yield* addCollections(terminal.line)
         }
-        const isUp = yield* awaitReplicas(yield* RawClient, replicas)
+        if (dataSet !== "none")
+          yield* loadAndReport(ownData ?? (yield* loadDataSet(dataSet, input.encoding)), replicas, terminal)
+        if (input.exit) return
+        if (!(yield* awaitReplicas(client, replicas))) terminal.line("note: some replicas are still on their way")
+        // From here on, every command of the README works.
         if (terminal.isLive) terminal.hints(liveHints(cluster.endpoints.join(), url))
         else {
-          for (const line of [...usageLines(cluster.endpoints.join(), url, isUp), ...tlsLines(input.tls)])
-            terminal.line(line)
+          for (const line of [...usageLines(cluster.endpoints.join(), url), ...tlsLines(input.tls)]) terminal.line(line)
         }
         // A cluster for other data stays without accounts: a restore needs an empty one.
         if (version === "V2" || (version === "DUAL" && dataSet === "cities"))
@@ -305,8 +309,6 @@ const firstWrite = Effect.fnUntraced(function* (terminal: Terminal) {
 
 const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: number, terminal: Terminal) {
   const client = yield* RawClient
-  // A replica that misses the first splits needs a snapshot of every region.
-  yield* awaitReplicas(client, replicas)
   terminal.line(`loading ${counted(data.pairs.length, "key")} of ${data.name}`)
   for (const note of data.notes ?? []) terminal.line(`note: ${note}`)
   const loaded = yield* load(client, data, terminal)
@@ -322,14 +324,18 @@ const loadAndReport = Effect.fnUntraced(function* (data: DataSet, replicas: numb
   }
 })
 
+/** The README tells its readers to wait for these words. */
+const upText = "The cluster is up."
+const startingHint = "The cluster is starting, and does not have all its data yet."
+
 const liveHints = (schedulerAddress: string, url: string): ReadonlyArray<string> => [
   `dashboard: ${url}/dashboard/   Ctrl-C stops the cluster`,
-  `requests:  bun run ctl --pd ${schedulerAddress} scan --limit 5`
+  `${upText} Try: bun run ctl --pd ${schedulerAddress} scan --limit 5`
 ]
 
-const usageLines = (schedulerAddress: string, url: string, isUp: boolean): Array<string> => [
+const usageLines = (schedulerAddress: string, url: string): Array<string> => [
   "",
-  `${isUp ? "The cluster is up." : "The cluster serves; replicas are still on their way."} Any TiKV client can connect to ${schedulerAddress}; try`,
+  `${upText} Any TiKV client can connect to ${schedulerAddress}; try`,
   `  bun run ctl --pd ${schedulerAddress} regions`,
   ...(schedulerAddress.includes(",") ? [`  bun run ctl --pd ${schedulerAddress} member list`] : []),
   `  bun run ctl --pd ${schedulerAddress} scan --prefix city/NZ/ --limit 5`,

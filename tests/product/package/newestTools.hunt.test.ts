@@ -84,7 +84,7 @@ for (const command of take(/^bun start\b/)) {
       const file = /--config (\S+)/.exec(command)?.[1]
       if (file !== undefined && !existsSync(join(clone, file))) writeFileSync(join(clone, file), firstBlock("toml"))
       requireFreePort()
-      await using _ = await inClone.serve(command, /every value is as it was written/)
+      await using _ = await inClone.serve(command, /The cluster is up\./)
       for (const ctl of onPlayground) await inClone.run(ctl)
       expect((await fetch("http://127.0.0.1:2379/dashboard/")).status).toBe(200)
     },
