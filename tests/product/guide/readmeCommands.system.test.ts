@@ -66,16 +66,26 @@ const onPlayground = [
 ]
 testCommands(onPlayground, async (start, status, get, sql) => {
   const playground = start("--port 0")
-  const [, address] = await playground.waitForLine(
-    /^The cluster is up\. Any TiKV client can connect to (\S+);/,
+  const [up, address] = await playground.waitForLine(
+    /^The cluster is up\. Any TiKV client can connect to (\S+);.*/,
     timeoutMs
   )
-  await playground.waitForLine(/^read back 135,?233 keys .* every value is as it was written$/)
-  await playground.waitForLine(/^\d{2,} regions on 3 stores$/)
-  expect(await stdoutOf(status("", { REEFKV_PD: address }))).toMatch(/regions/)
-  expect(JSON.parse(await stdoutOf(get("", { REEFKV_PD: address })))).toMatchObject({ name: "Gore", country: "NZ" })
-  expect(await stdoutOf(sql("", { REEFKV_PD: address }))).toMatch(/^Shanghai +China$/m)
-  expect((await fetch(`http://${address}/dashboard/`)).status).toBe(200)
+  // All commands start at once, and each has one attempt.
+  const [ofStatus, ofGet, ofSql, dashboard] = await Promise.all([
+    ...[status, get, sql].map((command) => stdoutOf(command("", { REEFKV_PD: address }))),
+    fetch(`http://${address}/dashboard/`)
+  ])
+  expect(ofStatus).toMatch(/regions/)
+  expect(JSON.parse(ofGet)).toMatchObject({ name: "Gore", country: "NZ" })
+  expect(ofSql).toMatch(/^Shanghai +China$/m)
+  expect(dashboard.status).toBe(200)
+  // Neither Bun nor the install adds a line to the answers. The note is that of `ctl sql`.
+  const errors = await Promise.all(started.slice(1).map(async ({ ended }) => (await ended).stderr))
+  expect(errors).toEqual(["", "", expect.stringMatching(/^note: demo_cities, demo_countries: read as stored.*$/)])
+  const lines = playground.lines.map(({ text }) => text)
+  const beforeUp = lines.slice(0, lines.indexOf(up)).join("\n")
+  expect(beforeUp).toMatch(/^read back 135,?233 keys .* every value is as it was written$/m)
+  expect(beforeUp).toMatch(/^\d{2,} regions on 3 stores$/m)
   expect(await playground.stop("SIGINT")).toMatchObject({ code: 0 })
 })
 
