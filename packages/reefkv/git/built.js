@@ -31,10 +31,24 @@ const bunCommand = () => {
   return version === undefined ? ["npx", "-y", "--allow-scripts=bun", packageManager] : [bun, "x", packageManager]
 }
 
+/**
+ * The build runs much code, each part for a short time, so Bun's inlining, its last tier of compilation and its parallel
+ * collector cost more than they save. tsc and esbuild are written in Go, and keep most of what they allocate.
+ */
+const shortRun = {
+  BUN_JSC_useFTLJIT: "0",
+  BUN_JSC_maximumInliningDepth: "1",
+  BUN_JSC_useConcurrentGC: "0",
+  BUN_JSC_numberOfGCMarkers: "1",
+  GOGC: "400",
+  GOMEMLIMIT: "1GiB"
+}
+
 const run = ([program, ...args], cwd) => {
   // On Windows npx is a batch file, which only a shell can start.
   const shell = program === "npx" && process.platform === "win32"
-  const { error, status, stderr, stdout } = spawnSync(program, args, { cwd, encoding: "utf8", shell })
+  const env = { ...shortRun, ...process.env }
+  const { error, status, stderr, stdout } = spawnSync(program, args, { cwd, encoding: "utf8", env, shell })
   if (status !== 0) throw new Error(`${program} ${args.join(" ")} failed: ${error?.message ?? stdout + stderr}`)
 }
 
@@ -49,15 +63,26 @@ const pointEntriesAtDist = () => {
   }
 }
 
+const leftOver = /(^|\/)(node_modules|\.git|dist-\w+)$/
+/** Most files of the repository are tests. The manifests of their workspaces stay, because the lockfile names them. */
+const notBuilt = /^(docs$|(apps|packages)\/[^/]+\/test(data)?$|(bench|examples|tests\/[^/]+)\/(?!package\.json$))/
+
+const isSource = (path) => {
+  const name = relative(root, path).replaceAll(sep, "/")
+  return !leftOver.test(name) && !notBuilt.test(name)
+}
+
+/** The workspaces whose dependencies the build needs. The root has the compiler. */
+const workspaces = ["./", "./packages/*", "./apps/dashboard"].map((path) => `--filter=${path}`)
+
 /** Builds in a copy, so that the tools of the build do not stay in the application's `node_modules`. */
 export const build = () => {
   const draft = mkdtempSync(`${dist}-`)
   const copy = mkdtempSync(join(tmpdir(), "reefkv-build-"))
   try {
-    const isSource = (path) => !/(^|[\\/])(node_modules|\.git|dist-\w+)$/.test(relative(root, path))
     cpSync(root, copy, { recursive: true, filter: isSource })
     const bun = bunCommand()
-    run([...bun, "install", "--frozen-lockfile", "--ignore-scripts"], copy)
+    run([...bun, "install", "--frozen-lockfile", "--ignore-scripts", ...workspaces], copy)
     run([...bun, "packages/reefkv/scripts/build.ts", "dist"], copy)
     cpSync(join(copy, "dist"), draft, { recursive: true })
     try {
