@@ -71,6 +71,26 @@ test("a refused command says why, and is not repeated by links", () => {
   ])
 })
 
+test("the console has the dashboard's answers: a missing key, a next page, and the scheduler's refusals", () => {
+  const lab = repeat({ seed: 1, stores: 3, deeds: [] }, 3_000, 1_000)
+  /** Time goes on only as long as the command asks for, as in a paused page. */
+  const answerTo = (command: string): string => {
+    linesOf(lab)
+    const until = perform(lab, command)
+    lab.advance(lab.nowMs + until.forMs, conditionOf(lab, until))
+    return answersOf(linesOf(lab)).replace(/ \([\d.]+ ms\)$/, "")
+  }
+  expect(answerTo("split first")).toContain("was not split, because it has no middle key")
+  expect(answerTo("drain 1")).toStartWith("removing store 1 would leave 2 stores for 3 replicas")
+  expect(answerTo("delete nosuchkey")).toBe("nothing was deleted: no such key")
+  expect(answerTo('put "user/0019 x" Ada b 2')).toBe("2 keys were written")
+  expect(answerTo("delete b")).toBe("deleted the key")
+  expect(answerTo("get b")).toBe("no such key")
+  answerTo("load 25")
+  expect(answerTo("scan user/ user0")).toEndWith('\n20 keys, and more on the next page: `scan "user/0019 x" user0`')
+  expect(answerTo('scan "user/0019 x" user0')).toMatch(/^user\/0019 x = Ada\n.*\n6 keys$/s)
+})
+
 test("a store whose disk lies is found out, and its replica replaced", () => {
   const deeds = [
     { atMs: 1_000, command: "load 50" },

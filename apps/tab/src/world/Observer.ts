@@ -95,6 +95,11 @@ export class Observer implements Checker {
     this.lines.push({ atMs: this.cluster.world.nowMs, kind, text })
   }
 
+  /** The events with the times of the cluster's own clock, which do not depend on the page's time zone. */
+  eventsInClusterTime(): ReadonlyArray<EventRow> {
+    return this.events.map((event) => ({ ...event, atMs: event.atMs - localShiftMs }))
+  }
+
   /** What has changed since the last call. */
   frame(): Frame {
     const flights: ReadonlyArray<Flight> = [...this.flights.values()]

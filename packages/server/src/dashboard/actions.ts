@@ -8,7 +8,7 @@
 import type { OperatorRequest, SchedulerError, SchedulerServiceShape } from "@reefkv/scheduler"
 import { Clock, Effect, Schema } from "effect"
 import type { Action, EventRow } from "../contract/dashboard.ts"
-import { type HttpRefusal, refuse } from "../port/Routes.ts"
+import { type HttpRefusal, refuse } from "../port/HttpRefusal.ts"
 
 /** How long a reply waits for its operator. Copying a large replica takes longer. */
 const waitMsMax = 10_000

@@ -4,18 +4,10 @@
  */
 import { SchedulerError } from "@reefkv/scheduler"
 import { Effect, Result } from "effect"
+import { HttpRefusal, refuse } from "./HttpRefusal.ts"
 import { type HttpHandler, type HttpRequest, type HttpResponse, json, text } from "./HttpServer.ts"
 
-/** An error response with its HTTP status and message. */
-export class HttpRefusal {
-  readonly _tag = "HttpRefusal"
-  readonly status: number
-  readonly message: string
-  constructor(status: number, message: string) {
-    this.status = status
-    this.message = message
-  }
-}
+export { HttpRefusal, refuse }
 
 export type RouteHandler = (
   request: HttpRequest,
@@ -33,9 +25,6 @@ export const get = (path: string, handler: RouteHandler): Route => ({ method: "G
 export const post = (path: string, handler: RouteHandler): Route => ({ method: "POST", path, handler })
 export const put = (path: string, handler: RouteHandler): Route => ({ method: "PUT", path, handler })
 export const del = (path: string, handler: RouteHandler): Route => ({ method: "DELETE", path, handler })
-
-export const refuse = (status: number, message: string): Effect.Effect<never, HttpRefusal> =>
-  Effect.fail(new HttpRefusal(status, message))
 
 /** Parses the body as JSON; fails with 400 and the parser's message. */
 export const jsonBody = (request: HttpRequest): Effect.Effect<unknown, HttpRefusal> =>

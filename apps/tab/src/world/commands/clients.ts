@@ -1,7 +1,16 @@
 /** Commands of clients: each is a transaction, run by the client of packages/client. */
 import type { KvError, Transaction } from "@reefkv/client"
+import {
+  type KeyClient,
+  type KeyRequest,
+  type KeyResult,
+  keyResultText,
+  parseKeyRequest,
+  runKeyRequest
+} from "@reefkv/server"
+import { parseKeyText } from "@reefkv/wire"
 import { Effect, Stream } from "effect"
-import { decodeUtf8 } from "../People.ts"
+import { decodeUtf8, type People } from "../People.ts"
 import type { Until } from "../protocol.ts"
 import { type Command, refuse, storeOf, wholeOf } from "./Command.ts"
 
@@ -11,9 +20,11 @@ const trafficMax = 200
 
 type Entries = ReadonlyArray<readonly [key: string, value: string]>
 
-const entriesOf = (args: ReadonlyArray<string>): Entries => {
-  if (args.length === 0 || args.length % 2 !== 0) return refuse("expected keys, each with its value: put KEY VALUE …")
-  return args.flatMap((key, i) => (i % 2 === 0 ? [[key, args[i + 1]!] as const] : []))
+const putOf = ([key, value, ...more]: ReadonlyArray<string>): KeyRequest => {
+  if (key === undefined || value === undefined || more.length % 2 !== 0)
+    return refuse("expected keys, each with its value: put KEY VALUE …")
+  const also = more.flatMap((word, i) => (i % 2 === 0 ? [{ key: word, value: more[i + 1]! }] : []))
+  return { op: "put", key, value, also }
 }
 const usersOf = (count: number): Entries =>
   Array.from({ length: count }, (_, i) => [
@@ -26,6 +37,37 @@ const putAll = (txn: Transaction, entries: Entries): Effect.Effect<void, KvError
     for (const [key, value] of entries) txn.put(key, value)
   })
 
+const keysOf = (txn: Transaction): KeyClient<KvError> => ({
+  get: (key) => txn.get(key),
+  put: (key, value) => Effect.sync(() => txn.put(key, value)),
+  delete: (key) => Effect.sync(() => txn.delete(key)),
+  scan: (start, end, limit) => Stream.runCollect(txn.scan({ start, end, limit }))
+})
+
+/** Writes a key as one word of a command. */
+const wordOf = (key: string): string => {
+  const word = key.replaceAll('"', "\\042")
+  return /\s/.test(word) ? `"${word}"` : word
+}
+
+const answerOf = (request: KeyRequest, result: KeyResult): string => {
+  const summary = keyResultText(request.op, result, "key")
+  if (request.op !== "scan") return result.pairs[0]?.value ?? summary
+  const lines = result.pairs.map(({ key, value }) => `${key} = ${value}`)
+  if (result.next === undefined) return [...lines, summary].join("\n")
+  const nextPage = `scan ${wordOf(result.next)} ${wordOf(request.end)}`.trimEnd()
+  return [...lines, `${summary}: \`${nextPage}\``].join("\n")
+}
+
+/** Runs the code of the dashboard's Keys view, so that both have the same answers. */
+const askKeys = (people: People, request: KeyRequest): void => {
+  const parsed = parseKeyRequest(request)
+  people.ask(
+    (client) => client.transaction((txn) => runKeyRequest(keysOf(txn), parsed)),
+    (result) => answerOf(request, result)
+  )
+}
+
 /** A little longer than the timeout of the client. */
 const answer: Until = { answered: true, forMs: 10_000 }
 
@@ -35,13 +77,7 @@ export const clientCommands: ReadonlyArray<Command> = [
     usage: "put KEY VALUE [KEY VALUE …]",
     what: "writes keys in one transaction",
     until: answer,
-    run: ({ people }, args) => {
-      const entries = entriesOf(args)
-      people.ask(
-        (client) => client.transaction((txn) => putAll(txn, entries)),
-        () => (entries.length === 1 ? "written" : `${entries.length} keys written in one transaction`)
-      )
-    }
+    run: ({ people }, args) => askKeys(people, putOf(args))
   },
   {
     name: "get",
@@ -49,11 +85,8 @@ export const clientCommands: ReadonlyArray<Command> = [
     what: "reads a key; `at STORE` asks only that store",
     until: answer,
     run: (lab, [key = refuse("expected a key"), at, store]) => {
-      if (at === "at") return lab.people.readAt(storeOf(lab, store), new TextEncoder().encode(key))
-      lab.people.ask(
-        (client) => client.snapshot().get(key),
-        (value) => (value === undefined ? "no such key" : decodeUtf8(value))
-      )
+      if (at === "at") return lab.people.readAt(storeOf(lab, store), parseKeyText(key))
+      askKeys(lab.people, { op: "get", key })
     }
   },
   {
@@ -61,28 +94,14 @@ export const clientCommands: ReadonlyArray<Command> = [
     usage: "delete KEY",
     what: "deletes a key",
     until: answer,
-    run: ({ people }, [key = refuse("expected a key")]) => {
-      people.ask(
-        (client) => client.transaction((txn) => Effect.sync(() => txn.delete(key))),
-        () => "deleted"
-      )
-    }
+    run: ({ people }, [key = refuse("expected a key")]) => askKeys(people, { op: "delete", key })
   },
   {
     name: "scan",
     usage: "scan [FROM [TO]]",
     what: `reads up to ${scanMax} keys in order`,
     until: answer,
-    run: ({ people }, [start = "", end = ""]) => {
-      const range = { ...(start === "" ? {} : { start }), ...(end === "" ? {} : { end }) }
-      people.ask(
-        (client) => Stream.runCollect(client.snapshot().scan({ ...range, limit: scanMax })),
-        (entries) =>
-          entries.length === 0
-            ? "no keys"
-            : entries.map(([key, value]) => `${decodeUtf8(key)} = ${decodeUtf8(value)}`).join("\n")
-      )
-    }
+    run: ({ people }, [start = "", end = ""]) => askKeys(people, { op: "scan", start, end, limit: scanMax })
   },
   {
     name: "move",

@@ -1,6 +1,7 @@
 /** Commands that do something to a store or to the scheduler: mostly harm. */
 import { contentOf, type SimStore } from "@reefkv/sim"
 import type { Lab } from "../Lab.ts"
+import { act, acted } from "./act.ts"
 import { type Command, refuse, storeOf } from "./Command.ts"
 
 const toStore = (name: string, what: string, run: (lab: Lab, store: SimStore) => void): Command => ({
@@ -60,12 +61,16 @@ export const storeCommands: ReadonlyArray<Command> = [
       else refuse("expected `off` or `on`")
     }
   },
-  toStore("drain", "moves the store's replicas to other stores, then removes the store", ({ cluster }, store) => {
-    cluster.scheduler.ask((service) => service.removeStore(store.storeId, { force: false }))
-    store.leaving = true
-  }),
-  toStore("keep", "stops draining the store", ({ cluster }, store) => {
-    cluster.scheduler.ask((service) => service.cancelRemoveStore(store.storeId))
-    store.leaving = false
-  })
+  {
+    ...toStore("drain", "moves the store's replicas to other stores, then removes the store", (lab, store) => {
+      act(lab, { action: "drainStore", storeId: store.storeId })
+      // This only allows the store to end once it is removed. It stays set, because a later `keep` can come too late.
+      store.leaving = true
+    }),
+    until: acted
+  },
+  {
+    ...toStore("keep", "stops draining the store", (lab, { storeId }) => act(lab, { action: "keepStore", storeId })),
+    until: acted
+  }
 ]
