@@ -31,23 +31,13 @@ const bunCommand = () => {
   return version === undefined ? ["npx", "-y", "--allow-scripts=bun", packageManager] : [bun, "x", packageManager]
 }
 
-/**
- * The build runs much code, each part for a short time, so Bun's inlining, its last tier of compilation and its parallel
- * collector cost more than they save. tsc and esbuild are written in Go, and keep most of what they allocate.
- */
-const shortRun = {
-  BUN_JSC_useFTLJIT: "0",
-  BUN_JSC_maximumInliningDepth: "1",
-  BUN_JSC_useConcurrentGC: "0",
-  BUN_JSC_numberOfGCMarkers: "1",
-  GOGC: "400",
-  GOMEMLIMIT: "1GiB"
-}
+/** tsc and esbuild are written in Go, and keep most of what they allocate. */
+const fewerGoCollections = { GOGC: "400", GOMEMLIMIT: "1GiB" }
 
 const run = ([program, ...args], cwd) => {
   // On Windows npx is a batch file, which only a shell can start.
   const shell = program === "npx" && process.platform === "win32"
-  const env = { ...shortRun, ...process.env }
+  const env = { ...fewerGoCollections, ...process.env }
   const { error, status, stderr, stdout } = spawnSync(program, args, { cwd, encoding: "utf8", env, shell })
   if (status !== 0) throw new Error(`${program} ${args.join(" ")} failed: ${error?.message ?? stdout + stderr}`)
 }
