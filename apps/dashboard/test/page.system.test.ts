@@ -7,6 +7,7 @@ import { huntTest } from "../../../scripts/sample.ts"
 import { chromiumPath, laptop, launch, phone, visit } from "./browser.ts"
 import { type Scenario, worldOf } from "./fake/scenarios.ts"
 import { type Served, serve } from "./fake/serve.ts"
+import { removeNewBuiltIns } from "./olderBrowser.ts"
 
 const WAIT_MS = 15_000
 const title = chromiumPath === undefined ? "the page (skipped: no Chromium on PATH)" : "the page"
@@ -21,6 +22,7 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
   beforeAll(async () => {
     browser = await launch()
     page = await browser.newPage({ viewport: laptop, reducedMotion: "reduce" })
+    await page.addInitScript(removeNewBuiltIns)
     // Below the time limit of a test, so that a failure names the element that was waited for.
     page.setDefaultTimeout(scaled(WAIT_MS))
     page.on("console", (message) => {
@@ -142,6 +144,18 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await heading(`Region ${lost}`).waitFor()
     await says(page.getByRole("row"), "does not answer")
     expect(complaints).toEqual([])
+  })
+
+  test("the links of a problem do not depend on the order in which the scheduler lists the ids", async () => {
+    const world = worldOf("broken")
+    const state = world.state()
+    const problems = [{ ...state.problems[0], storeIds: [4, 2], regionIds: [30, 4, 100, 8, 12, 2, 6] }]
+    world.state = () => ({ ...state, problems })
+    served = serve(world)
+    await visit(page, served)
+    expect((await page.locator(".status .links a").allTextContents()).join()).toBe(
+      "store 2,store 4,region 2,region 4,region 6,region 8,region 12,region 30"
+    )
   })
 
   test("shows the lag of a backup, and the times that it can restore", async () => {

@@ -11,8 +11,18 @@ import { serve } from "./serve.ts"
 
 const { values } = parseArgs({ options: { port: { type: "string" }, to: { type: "string" } } })
 
+const fail = (message: string): never => {
+  console.error(`error: ${message}`)
+  return process.exit(1)
+}
+
 if (values.to === undefined) {
-  const { url } = await serve(Number(values.port ?? tabPort))
+  const port = values.port ?? String(tabPort)
+  if (!/^\d+$/.test(port) || Number(port) > 65_535) fail(`--port must be a number up to 65535, got "${port}"`)
+  const { url } = await serve(Number(port)).catch((error: unknown) => {
+    if (!(error instanceof Error && "code" in error && error.code === "EADDRINUSE")) throw error
+    return fail(`port ${port} is in use. Stop the program that listens there, or choose another port with --port`)
+  })
   console.log(`a cluster in a tab: ${url}`)
 } else {
   const folder = values.to

@@ -5,6 +5,7 @@ import { Trace } from "@reefkv/sim"
 import { runSeed, workloadNamed } from "@reefkv/sim-workloads"
 import type { Browser, Page } from "playwright-core"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
+import { removeNewBuiltIns } from "../../dashboard/test/olderBrowser.ts"
 import { buildFiles } from "../src/files.ts"
 import { type Served, serve } from "../src/serve.ts"
 import { chromiumPath, launch } from "./browser.ts"
@@ -31,6 +32,11 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     served = await serve(0)
     browser = await launch()
     page = await browser.newPage({ viewport: { width: 1366, height: 768 }, reducedMotion: "reduce" })
+    await page.addInitScript(removeNewBuiltIns)
+    await page.route("**/world.js", async (route) => {
+      const response = await route.fetch()
+      await route.fulfill({ response, body: removeNewBuiltIns + (await response.text()) })
+    })
     page.setDefaultTimeout(scaled(testMs - 2_000))
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) complaints.push(message.text())
@@ -56,6 +62,22 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     const all = new Trace(0)
     all.add(0, runSeed(workloadNamed(workload)!, 2).hash)
     expect(shown).toBe(all.hash())
+  })
+
+  test("an unknown run is a plain error, and the worker of these tests lacks the newest built-ins", async () => {
+    await page.goto(`${served.url}?run=nosuch`)
+    expect(await page.getByRole("alert").textContent()).toMatch(/^There is no run "nosuch"\. This page has: .*\bmix\b/)
+    const worker = page.workers().at(-1)
+    expect(await worker.evaluate("String(Map.prototype.getOrInsertComputed)")).not.toContain("native code")
+  })
+
+  test("a busy port is a plain error", async () => {
+    const { port } = new URL(served.url)
+    const child = Bun.spawn([process.execPath, `${import.meta.dir}/../src/main.ts`, "--port", port], { stderr: "pipe" })
+    expect([await child.stderr.text(), await child.exited]).toEqual([
+      `error: port ${port} is in use. Stop the program that listens there, or choose another port with --port\n`,
+      1
+    ])
   })
 
   test("a killed leader is replaced, and the link to it shows the same cluster", async () => {

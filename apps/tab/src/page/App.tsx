@@ -34,7 +34,7 @@ const Panel = ({ regionId, storeId }: Route) =>
   regionId !== 0 ? <RegionPanel id={regionId} /> : storeId !== 0 ? <StorePanel id={storeId} /> : <Guide />
 
 export const App = ({ player }: { readonly player: Player }) => {
-  const { moment, run } = useSyncExternalStore(player.subscribe, player.snapshot)
+  const { error, moment, run } = useSyncExternalStore(player.subscribe, player.snapshot)
   const route = useRoute()
   const tour = useTour(player)
   const [question, setQuestion] = useState<Question>()
@@ -64,7 +64,11 @@ export const App = ({ player }: { readonly player: Player }) => {
         <AskContext value={ask}>
           <Bar view={route.view} onTour={tour.begin} />
           <main>
-            {moment?.cluster === undefined ? (
+            {error !== undefined ? (
+              <p className="status refusal" role="alert">
+                {error} <a href="?">Start a cluster of your own</a>
+              </p>
+            ) : moment?.cluster === undefined ? (
               <p className="status waiting">Starting the stores …</p>
             ) : (
               <PointedContext value={pointed}>

@@ -15,14 +15,18 @@ const copiedMs = 2_000
 export const Bar = ({ view, onTour }: { readonly view: string; readonly onTour: (name: string) => void }) => {
   const player = usePlayer()
   const { run } = useShown()
-  const [isCopied, setCopied] = useState(false)
+  const [outcome, setOutcome] = useState<string>()
   /** The address keeps the link too, for browsers that refuse the clipboard. */
   const share = async (): Promise<void> => {
     const { moment, recipe } = player.snapshot()
     if (run === undefined) history.replaceState(undefined, "", linkOf(recipe, moment?.atMs ?? 0))
-    await navigator.clipboard.writeText(location.href).catch(() => {})
-    setCopied(true)
-    setTimeout(() => setCopied(false), copiedMs)
+    // A page on plain HTTP from another host has no clipboard.
+    const isWritten = await navigator.clipboard?.writeText(location.href).then(
+      () => true,
+      () => false
+    )
+    setOutcome(isWritten ? "Link copied" : "Link is in the address bar")
+    setTimeout(() => setOutcome(undefined), copiedMs)
   }
   return (
     <header>
@@ -45,7 +49,7 @@ export const Bar = ({ view, onTour }: { readonly view: string; readonly onTour: 
         ))}
       </select>
       <button type="button" onClick={share}>
-        {isCopied ? "Link copied" : "Copy link"}
+        {outcome ?? "Copy link"}
       </button>
     </header>
   )

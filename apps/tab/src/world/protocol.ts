@@ -100,6 +100,8 @@ export type FromWorker =
       readonly violation: string | undefined
     }
   | { readonly type: "region"; readonly ask: number; readonly detail: RegionDetail | undefined }
+  /** The run could not be shown, for example because its name is unknown. */
+  | { readonly type: "failed"; readonly of: number; readonly error: string }
   | { readonly type: "ran"; readonly result: RanResult }
 
 export interface RanResult {

@@ -12,7 +12,9 @@ const traceLines = 400
 export const watchRun = (run: RunName, onFrame: ((frame: Frame) => void) | undefined): RanResult => {
   const workload = clusterWorkloads.find(({ name }) => name === run.workload)
   if (workload === undefined)
-    throw new Error(`there is no workload ${run.workload} for browsers; see: bun run sim list`)
+    throw new Error(
+      `There is no run "${run.workload}". This page has: ${clusterWorkloads.map(({ name }) => name).join(", ")}.`
+    )
   const startedMs = performance.now()
   let observer: Observer | undefined
   const result: RunResult = runSeed(workload, run.seed, {

@@ -1,5 +1,7 @@
 /** The worker in which the cluster lives, so that the page stays quick. */
+import "./newBuiltIns.ts"
 import "./nodeBuffer.ts"
+import { messageOf } from "@reefkv/wire"
 import { commandOfAction } from "./commandOfAction.ts"
 import { Pace } from "./Pace.ts"
 import type { FromWorker, ToWorker } from "./protocol.ts"
@@ -28,12 +30,15 @@ const receive = (message: ToWorker): void => {
       })
       tellPace()
       break
-    case "watch": {
+    case "watch":
       of = message.id
-      const result = watchRun(message.run, (frame) => send({ type: "frames", of, frames: [frame] }))
-      send({ type: "ran", result })
+      try {
+        const result = watchRun(message.run, (frame) => send({ type: "frames", of, frames: [frame] }))
+        send({ type: "ran", result })
+      } catch (error) {
+        send({ type: "failed", of, error: messageOf(error) })
+      }
       break
-    }
     case "play":
       pace?.play(message.speed, message.until)
       break

@@ -83,7 +83,9 @@ const indexes = new WeakMap<ReadonlyArray<RegionRow>, Map<number, number>>()
 
 /** The position of a region in key order, or -1. */
 export const positionOf = (regions: ReadonlyArray<RegionRow>, id: number): number => {
-  const index = indexes.getOrInsertComputed(regions, () => new Map(regions.map((region, at) => [region.id, at])))
+  // Many browsers still lack `getOrInsertComputed`.
+  const index = indexes.get(regions) ?? new Map(regions.map((region, at) => [region.id, at]))
+  indexes.set(regions, index)
   return index.get(id) ?? -1
 }
 

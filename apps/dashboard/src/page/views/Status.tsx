@@ -14,6 +14,10 @@ const LINKS_MAX = 6
 /** More would push the map off the screen. */
 const PROBLEMS_FIRST = 3
 
+/** The scheduler's order can change with each heartbeat, and a link must not move while someone aims at it. */
+const linkedIds = (ids: ReadonlyArray<number>): ReadonlyArray<number> =>
+  ids.toSorted((a, b) => a - b).slice(0, LINKS_MAX)
+
 const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
   <li className={problem.severity}>
     <strong>{sentence(problem.text)}.</strong>{" "}
@@ -21,12 +25,12 @@ const ProblemLine = ({ problem }: { readonly problem: Problem }) => (
       <TextWithCode text={problem.advice} />
     </span>{" "}
     <span className="links">
-      {problem.storeIds.slice(0, LINKS_MAX).map((id) => (
+      {linkedIds(problem.storeIds).map((id) => (
         <a key={`s${id}`} href={storeLink(id)}>
           store {id}
         </a>
       ))}
-      {problem.regionIds.slice(0, LINKS_MAX).map((id) => (
+      {linkedIds(problem.regionIds).map((id) => (
         <a key={`r${id}`} href={regionLink(id)}>
           region {id}
         </a>

@@ -23,6 +23,8 @@ export interface Shown {
   /** Set while a run is shown to which nothing can be done. */
   readonly run: RunName | undefined
   readonly ran: RanResult | undefined
+  /** Why the run cannot be shown. */
+  readonly error: string | undefined
   /** The time up to which a cluster is being repeated; undefined once it is there. */
   readonly repeatsToMs: number | undefined
 }
@@ -59,6 +61,7 @@ export class Player {
       marks: [],
       run: undefined,
       ran: undefined,
+      error: undefined,
       repeatsToMs: undefined
     }
     this.worker.addEventListener("message", ({ data }: MessageEvent<FromWorker>) => this.receive(data))
@@ -156,7 +159,14 @@ export class Player {
     clearInterval(this.replaying)
     this.history = new History()
     this.lookMs = undefined
-    this.change({ isPast: false, isPlaying: false, run: undefined, ran: undefined, violation: undefined })
+    this.change({
+      isPast: false,
+      isPlaying: false,
+      run: undefined,
+      ran: undefined,
+      error: undefined,
+      violation: undefined
+    })
   }
   private send(message: ToWorker): void {
     this.worker.postMessage(message)
@@ -189,6 +199,9 @@ export class Player {
       case "region":
         this.asks.get(message.ask)?.(message.detail)
         this.asks.delete(message.ask)
+        break
+      case "failed":
+        this.change({ error: message.error })
         break
       case "ran":
         this.shown = { ...this.shown, ran: message.result, hash: message.result.hash }
