@@ -52,6 +52,7 @@ export {
   type CollectionOptions,
   collection,
   type InputOf,
+  type InputOfAll,
   type NewRowOf,
   type RowKeyOf,
   type RowOf,

@@ -76,6 +76,7 @@ export {
   type IndexOn,
   type IndexWithOptions,
   type InputOf,
+  type InputOfAll,
   type Job,
   type JobFailure,
   type JobTransaction,
