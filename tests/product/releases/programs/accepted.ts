@@ -40,5 +40,12 @@ export const accepted: ReadonlyArray<Accepted> = [
     example: "rows/zod/0",
     covers: ({ previous, step }) =>
       step === "transaction: returns before its call ends" && previous === 'throws KvError(reason: "invalid-argument")'
+  },
+  {
+    change: "`find` reads only the page for `anyOf` with `sort`",
+    example: "deploys/zod/0",
+    // Merged ranges change which index the planner chooses for a list, and which one it advises.
+    covers: ({ previous, step, today }) =>
+      step.endsWith("find: explain") && previous.startsWith("{page: ") && today.startsWith("{page: ")
   }
 ]
