@@ -47,6 +47,28 @@ test.each(["V1", "V2"] as const)(
   }
 )
 
+test("a scan says on stderr that its limit has cut it off", async () => {
+  const scan = (...flags: Array<string>) => outputAt(clusters.V1, "pipe", "scan", "--txn", "--keys-only", ...flags)
+  const note = (next: string) =>
+    `note: 1 transactional key, and more on the next page, which begins at ${next}. Raise --limit to print more`
+  expect(await scan("--limit", "1")).toEqual({ out: "city/1", err: note("long") })
+  expect(await scan("--limit", "1", "--reverse")).toEqual({ out: "long", err: note("city/1") })
+  expect(JSON.parse((await scan("--limit", "1", "--json")).out)).toMatchObject({ key: "city/1" })
+  for (const limit of [2, Number.MAX_SAFE_INTEGER])
+    expect(await scan("--limit", `${limit}`)).toEqual({ out: "city/1\nlong", err: "" })
+  expect(await scan("--limit", "0")).toEqual({ out: "", err: "" })
+})
+
+test("a delete of a missing key succeeds with a note on stderr, and prints the same JSON", async () => {
+  const remove = (...flags: Array<string>) => outputAt(clusters.V2, "pipe", "delete", "gone", ...flags)
+  const note = "note: nothing was deleted: no such raw key"
+  await runAt(clusters.V2, "put", "gone", "")
+  expect(await remove()).toEqual({ out: "deleted", err: "" })
+  expect(await remove()).toEqual({ out: "", err: note })
+  const { err, out } = await remove("--json")
+  expect([JSON.parse(out), err]).toEqual([{ key: "gone", key_hex: "676f6e65" }, note])
+})
+
 test("get --txn of a raw key says that it is one", async () => {
   await runAt(clusters.V2, "put", "raw", "1")
   expect(await runAt(clusters.V2, "get", "--txn", "raw")).toEndWith("but there is raw data: leave out --txn")

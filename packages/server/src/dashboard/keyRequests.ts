@@ -1,6 +1,6 @@
 /**
  * What a get, put, delete or scan does, and the words for its result. The dashboard's Keys view and the console of
- * apps/tab both use this, with their own clients.
+ * apps/tab both use this, with their own clients. `ctl` uses the words.
  */
 import { counted, keyText, messageOf, parseKeyText, textIfUtf8 } from "@reefkv/wire"
 import { Effect } from "effect"
@@ -86,7 +86,11 @@ export const runKeyRequest = Effect.fnUntraced(function* <E>(
 })
 
 /** Says what a request has found or changed. `noun` names the kind of key, such as `raw key`. */
-export const keyResultText = (op: KeyRequest["op"], { count, next }: KeyResult, noun: string): string => {
+export const keyResultText = (
+  op: KeyRequest["op"],
+  { count, next }: Omit<KeyResult, "pairs">,
+  noun: string
+): string => {
   const keys = counted(count, noun)
   if (op === "put") return count === 1 ? `the ${noun} was written` : `${keys} were written`
   if (op === "delete") return count === 0 ? `nothing was deleted: no such ${noun}` : `deleted the ${noun}`
