@@ -79,9 +79,9 @@ testCommands(onPlayground, async (start, status, get, sql) => {
   expect(JSON.parse(ofGet)).toMatchObject({ name: "Gore", country: "NZ" })
   expect(ofSql).toMatch(/^Shanghai +China$/m)
   expect(dashboard.status).toBe(200)
-  // Neither Bun nor the install adds a line to the answers. The note is that of `ctl sql`.
+  // Neither Bun nor the install adds a line to the answers.
   const errors = await Promise.all(started.slice(1).map(async ({ ended }) => (await ended).stderr))
-  expect(errors).toEqual(["", "", expect.stringMatching(/^note: demo_cities, demo_countries: read as stored.*$/)])
+  expect(errors).toEqual(["", "", ""])
   const lines = playground.lines.map(({ text }) => text)
   const beforeUp = lines.slice(0, lines.indexOf(up)).join("\n")
   expect(beforeUp).toMatch(/^read back 135,?233 keys .* every value is as it was written$/m)

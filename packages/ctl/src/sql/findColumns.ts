@@ -51,6 +51,8 @@ interface Found {
   readonly table: SqlTable
   /** Explains why some fields have no columns of their own. */
   readonly note?: string
+  /** True if the columns come from the rows, and each row has a value for each of them. */
+  readonly isUniform?: boolean
 }
 
 type Types = Map<string, ColumnType | undefined>
@@ -123,9 +125,15 @@ export const findColumns = async (scan: Scan, isSaved: boolean): Promise<Found> 
     note: `${collection.name}: each row's value is in the single column "value" instead of one column per field, because ${why}`
   })
   const types: Types = new Map()
+  let fewestFields = Number.POSITIVE_INFINITY
   const problem = await visitValues(scan, (value) => {
     if (!isFields(value)) return "not all values are objects"
-    for (const field of Object.keys(value)) types.set(field, widened(types.get(field), value[field]))
+    let fields = 0
+    for (const field of Object.keys(value)) {
+      types.set(field, widened(types.get(field), value[field]))
+      if (value[field] !== undefined) fields++
+    }
+    fewestFields = Math.min(fewestFields, fields)
     return types.size > columnsMax ? `the rows have more than ${columnsMax} different fields` : undefined
   })
   if (problem !== undefined) return whole(problem)
@@ -135,5 +143,5 @@ export const findColumns = async (scan: Scan, isSaved: boolean): Promise<Found> 
     if (seen.has(folded(field))) return whole(`SQL cannot tell the field "${field}" from another column`)
     seen.add(folded(field))
   }
-  return { table: tableWith(collection, types) }
+  return { table: tableWith(collection, types), isUniform: fewestFields >= types.size }
 }

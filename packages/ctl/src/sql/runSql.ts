@@ -10,7 +10,7 @@ import { CtlError, onFile } from "../CtlError.ts"
 import { print, root } from "../root.ts"
 import { failureOf } from "../rowFiles/common.ts"
 import { refuseGiven, usageError } from "../unusedFlags.ts"
-import { buildCopy } from "./buildCopy.ts"
+import { asStoredNote, buildCopy } from "./buildCopy.ts"
 import { unknownTable } from "./chooseTables.ts"
 import { abandonStatement, raiseSignalAtExit } from "./interruption.ts"
 import { printResult, type ResultFormat } from "./printResult.ts"
@@ -24,10 +24,13 @@ interface SqlFlags {
 }
 
 const runQuery = Effect.fnUntraced(function* (query: string, format: ResultFormat, module: string | undefined) {
-  const { catalog, copy } = yield* buildCopy({ query }, module)
+  const { catalog, copy, unnoted } = yield* buildCopy({ query }, module)
   const results = yield* Effect.tryPromise({
     try: (signal) => copy.select([{ sql: query }], { signal }),
     catch: (error) => {
+      // A field that only a default or a migration supplies is in no stored row.
+      if (unnoted.length > 0 && messageOf(error).includes("no such column"))
+        return failureOf(error, `${messageOf(error)}. ${asStoredNote(unnoted, module)}`)
       // Replace the error's list of tables with the full catalog, because the copy contains only the tables that the
       // query names.
       const [, name] =

@@ -24,7 +24,15 @@ const fill = async (db: Database): Promise<void> => {
   await db.close()
 }
 
-beforeAll(async () => fill(await open(data)), timeoutMs)
+beforeAll(async () => {
+  const db = await open(data)
+  // Rows with different fields get a note, which shows that the copy is complete.
+  await db.in(collection("uneven", { key: [Number], value: unchecked() })).putMany([
+    [[1], { a: 1 }],
+    [[2], {}]
+  ])
+  await fill(db)
+}, timeoutMs)
 afterAll(async () => {
   await Effect.runPromise(Scope.close(scope, Exit.void))
   rmSync(folder, { recursive: true })
@@ -33,10 +41,10 @@ afterAll(async () => {
 test.each(["SIGINT", "SIGTERM"])(
   "an endless statement does not keep the directory, and %s ends it",
   async (signal) => {
-    const query = "with recursive n(i) as (select _key from users union all select i from n) select count(*) from n"
+    const query = "with recursive n(i) as (select _key from uneven union all select i from n) select count(*) from n"
     const child = spawnProcess({ name: "sql", main, args: ["--data", data, "sql", query] })
     try {
-      await child.waitForLine(/^note: users/)
+      await child.waitForLine(/^note: uneven/)
       await using store = await openBytes(data)
       expect(store.embedded.isOwner()).toBe(true)
       expect(await child.stop(signal)).toMatchObject({ signal })

@@ -50,8 +50,16 @@ test("a join needs no definitions, and copies only its tables", async () => {
     from ORDERS join [users] u on u._key = userId where name != 'texts' group by name;`
   expect(await outputAt(usualAddress, "pipe", ...command, query)).toEqual({
     out: "name  half  tag\nAda    127  NULL\nBo      35  gift",
-    err: "note: orders, users: read as stored, without defaults and migrations. --definition applies them"
+    err: "note: orders: read as stored, without defaults and migrations. --definition applies them"
   })
+})
+
+test("rows with the same fields and no migration get no note, unless the query misses a column", async () => {
+  expect(await outputAt(usualAddress, "pipe", ...command, "select name from users")).toEqual({
+    out: "name\nAda\nBo",
+    err: ""
+  })
+  expect(await sql("select role from users")).toMatch(/no such column: role.*users: read as stored.*--definition/)
 })
 
 test("a collection with recorded steps is read as stored without its definition", async () => {
@@ -65,8 +73,10 @@ test("a collection with recorded steps is read as stored without its definition"
   await own.in(named("users")).put(1, { mail: "ada" })
   await own.upgrade(renamed)
   await own.in(renamed).put(2, { email: "bo" })
-  const { out } = await outputAt(usualAddress, "pipe", "--data", path, "sql", "--format", "csv", "select * from users")
-  expect(out).toBe("_key,mail,email\n1,ada,\n2,,bo")
+  const all = () => outputAt(usualAddress, "pipe", "--data", path, "sql", "--format", "csv", "select * from users")
+  expect((await all()).out).toBe("_key,mail,email\n1,ada,\n2,,bo")
+  await own.in(renamed).delete(2)
+  expect(await all()).toEqual({ out: "_key,mail\n1,ada", err: expect.stringContaining("users: read as stored") })
 })
 
 test("names and cells stay text, and large integers keep their digits", async () => {
