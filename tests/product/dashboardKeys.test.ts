@@ -66,7 +66,7 @@ test("no key of the package can be changed, and the refusal names its owner", ()
     }
   }))
 
-test("both kinds of keys can be read in any order, but a raw write beside transactional keys is refused", () =>
+test("both kinds of keys can be read in any order, but a write beside the other kind is refused", () =>
   withCluster(async (ask) => {
     const raw = { key: "a", isTransaction: false }
     const summaries = []
@@ -74,8 +74,14 @@ test("both kinds of keys can be read in any order, but a raw write beside transa
       { op: "get", ...raw },
       { op: "get", key: "a" },
       { op: "put", ...raw, value: "1" },
+      { op: "put", key: "b", value: "1" },
+      { op: "delete", key: "a" },
       { op: "delete", ...raw },
+      // A long value is stored where a raw scan finds it, and must not count as a raw key.
+      { op: "put", key: "a", value: "2".repeat(4_000) },
+      { op: "delete", key: "a" },
       { op: "put", key: "a", value: "2" },
+      { op: "put", key: "b", value: "2" },
       { op: "get", ...raw },
       { op: "put", ...raw, value: "3" },
       { op: "delete", ...raw }
@@ -88,7 +94,12 @@ test("both kinds of keys can be read in any order, but a raw write beside transa
       "no such raw key",
       "no such transactional key",
       "the raw key was written",
+      expect.stringContaining("nothing was changed: this cluster has raw keys"),
+      "nothing was deleted: no such transactional key",
       "deleted the raw key",
+      "the transactional key was written",
+      "deleted the transactional key",
+      "the transactional key was written",
       "the transactional key was written",
       "no such raw key",
       refusal,
