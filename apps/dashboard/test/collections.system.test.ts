@@ -1,6 +1,6 @@
 /** The page of collections in a real browser, with the real server and a database that a program has filled. */
 
-import { afterAll, beforeAll, describe, expect, test } from "bun:test"
+import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -11,6 +11,8 @@ import { collection, type Database, open, queue, unchecked } from "../../../pack
 import { dashboardFiles } from "../src/assets.ts"
 import { chromiumPath, laptop, launch, phone } from "./browser.ts"
 
+/** Bun kills the browser when a test times out, and its default of 5 s is shorter than one wait. */
+setDefaultTimeout(120_000)
 const waitMs = 15_000
 const oddName = "a/b?c#d %<i>"
 

@@ -1,6 +1,6 @@
 /** The page in a real browser, against the played cluster. */
 
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test"
+import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test"
 import type { Browser, Locator, Page } from "playwright-core"
 import { scaled } from "../../../packages/node/src/testing/deadlines.ts"
 import { huntTest } from "../../../scripts/sample.ts"
@@ -9,6 +9,8 @@ import { type Scenario, worldOf } from "./fake/scenarios.ts"
 import { type Served, serve } from "./fake/serve.ts"
 import { removeNewBuiltIns } from "./olderBrowser.ts"
 
+/** Bun kills the browser when a test times out, and its default of 5 s is shorter than one wait. */
+setDefaultTimeout(120_000)
 const WAIT_MS = 15_000
 const title = chromiumPath === undefined ? "the page (skipped: no Chromium on PATH)" : "the page"
 
