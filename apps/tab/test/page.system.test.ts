@@ -102,6 +102,25 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     await nodes.filter({ hasText: killed! }).filter({ hasText: "down" }).waitFor()
   })
 
+  test("without a clipboard, Copy link points to the address bar", async () => {
+    await page.goto(`${served.url}?seed=3&do=&at=100`)
+    await hashOfPage()
+    const button = page.getByRole("button", { name: "Copy link" })
+    // The label soon changes back, so the page itself observes it.
+    const label = await button.evaluate((element) => {
+      Object.defineProperty(navigator, "clipboard", { value: undefined })
+      const { promise, resolve } = Promise.withResolvers()
+      new MutationObserver(() => resolve(element.textContent)).observe(element, {
+        characterData: true,
+        childList: true,
+        subtree: true
+      })
+      element.click()
+      return promise
+    })
+    expect(label).toBe("Link is in the address bar")
+  })
+
   test("goes on from an earlier moment as if the rest had not happened", async () => {
     await page.goto(`${served.url}?seed=3&do=2000+put+name+Ada%0A2500+put+name+Grace&at=3000`)
     await page.getByText("put name Grace").waitFor()
