@@ -66,7 +66,7 @@ export class BlockReads {
       onVerdict(known === undefined || isCorruptPage(verdict) ? verdict : known)
       this.read(block, { isRepeated: false })
     }
-    // If the region has no other replica, check the engine's pages even if a row digest is already known to mismatch.
+    // If the region has no other replica, check the engine's pages even if a mismatch is already known.
     // The client then gets the error, which must be the same whether or not the background check found the damage first.
     if (known === undefined || router.isOnlyCopy?.(regionId) === true) pageChecks.ask(backupTs, onKnown)
     else onKnown(known)

@@ -1,6 +1,6 @@
 /**
- * Has the engine check its pages once for each backup, before the first block is read. A damaged page can lose rows
- * without any checksum error, and the incomplete backup would then replace an older backup that has those rows.
+ * Has the engine check its pages once for each backup, before the first block is read. In an engine whose reads do not
+ * notice it, a damaged page can lose rows, and the incomplete backup would then replace an older backup that has them.
  */
 import type { EngineError, EngineService } from "@reefkv/engine"
 import { Effect, Latch } from "effect"

@@ -1,7 +1,7 @@
 /**
  * Verifies the rows that a backup has read against the engine's digests, before they are sent. If the disk has lost a
- * write, older rows with valid checksums remain, so the read itself notices nothing. The check must come after the read
- * to prove that the read was correct.
+ * write, a read of the SQLite engine fails, but another engine may return the older rows. The check must come after the
+ * read to prove that the read was correct.
  */
 import type { RouterService } from "@reefkv/core"
 import type { ColumnFamily, EngineError, EngineService, RaftLogService } from "@reefkv/engine"

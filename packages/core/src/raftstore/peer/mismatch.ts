@@ -1,7 +1,7 @@
 /**
  * Classifies the damage that the engine reports by itself. A mismatch is a key range whose rows differ from their
- * digest, because the disk has lost a write. A mismatch outside all regions is ignored, because a range is always
- * cleared before a peer gets it.
+ * digest, which in the SQLite engine is the checksum of their block, because the disk has lost or damaged a write. A
+ * mismatch outside all regions is ignored, because a range is always cleared before a peer gets it.
  *
  * The loop acts on the engine's current list of mismatches, never on the result of a check. Deleting a range removes
  * its mismatches from that list, so a slow check cannot halt a peer whose data was replaced meanwhile. The list names
