@@ -2,6 +2,9 @@
  * Finds the functions that run until a program has opened a store and written a row, so that Node compiles these early and skips the others:
  *
  *    chunks ─▶ a copy that notes each call ─▶ run it ─▶ the chunks, with the hints of compileHints.ts
+ *
+ * Which background tasks run before the first write depends on the machine's speed. Two builds of one tree can therefore
+ * differ in the hints of the start's chunks, and so in their maps and CommonJS copies. A hint never changes behavior.
  */
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
