@@ -35,7 +35,7 @@ const parts = {
   backup: ["backup/archive", "base/checksum", "base/disk", "client", "client/facade", "embedded", "wire"],
   node: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "engine-sqlite", "rpc/grpc", "scheduler", "scheduler/group/GroupLinks.ts", "server", "server/config", "storage", "wire"],
   sim: ["client", "core", "engine", "engine-memory", "rpc/grpc", "rpc/pd", "scheduler", "scheduler/group", "server", "storage", "wire"],
-  ctl: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "node", "rpc/grpc", "server/config", "sql", "storage", "wire"],
+  ctl: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core", "database", "database/format", "database/inspect", "embedded", "engine", "node", "rpc/grpc", "server/config", "server/dashboard/keyRequests.ts", "sql", "storage", "wire"],
   reefkv: ["backup", "backup/archive", "base/disk", "client", "client/facade", "core/raftstore/contract/StoreConfig.ts", "ctl", "database", "database/format", "database/inspect", "embedded", "engine", "engine-sqlite", "node", "server/config/decode.ts", "server/events/eventLine.ts", "sim", "sql", "wire"]
 }
 

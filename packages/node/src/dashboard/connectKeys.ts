@@ -3,7 +3,6 @@
 import { guardRestores, makeNetworkClient } from "@reefkv/client"
 import type { ConnectKeys } from "@reefkv/server"
 import { Effect, Stream } from "effect"
-import { loadBackups } from "../backup/backupArchive.ts"
 import { changeQueue } from "../queues/changeQueue.ts"
 import { collectionsOver } from "./collections.ts"
 import { keyOwner } from "./keyOwner.ts"
@@ -33,7 +32,8 @@ export const connectKeys: ConnectKeys = Effect.fnUntraced(function* ({ apiVersio
       // A cluster whose regions are split at raw keys refuses all transactions.
       Effect.catch((error) => (error.reason === "refused" ? Effect.succeed(false) : Effect.fail(error)))
     ),
-    hasRawKeys: Effect.flatMap(loadBackups, ({ findKind }) => findKind(raw)).pipe(
+    hasRawKeys: Effect.promise(() => import("@reefkv/backup")).pipe(
+      Effect.flatMap(({ findKind }) => findKind(raw)),
       Effect.map((kind) => kind === "raw"),
       // The cluster has both kinds.
       Effect.catchTag("BackupError", () => Effect.succeed(true))
