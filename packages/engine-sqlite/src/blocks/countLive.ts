@@ -99,6 +99,11 @@ export class LiveCounter {
       const at = block.tagAt(row)
       const live = get48(block.view, at + liveAt)
       const isOld = block.view.getFloat64(at + newestAt, true) < this.ts
+      if (isOld && this.options.stopsAtNewer) {
+        // Only a memtable can have a newer version here, so the subtree is not read.
+        if (row >= changed && !this.addEntries(boundOf(block, row, high))) return false
+        continue
+      }
       const isUsable = from === undefined && to === undefined && isOld && this.count + live <= this.options.countMax
       if (isUsable && row < changed) {
         this.count += live
@@ -106,7 +111,7 @@ export class LiveCounter {
       }
       if (block.level === 1 && row === changed && leaves?.has(row) !== true) leaves = this.changedLeaves(block, high)
       const child = leaves?.get(row) ?? this.tree.child(block, row)
-      const bound = row + 1 < block.count ? block.key(row + 1) : high
+      const bound = boundOf(block, row, high)
       if (child === undefined) {
         if (!this.addEntries(bound)) return false
       } else if (child.level > 0) {
@@ -229,14 +234,14 @@ export class LiveCounter {
   }
 
   private add(row: RowCursor, change: number): boolean {
-    const { countMax, rowsMax, ts } = this.options
+    const { countMax, rowsMax, stopsAtNewer, ts } = this.options
     if (!areOfOneKey(this.last, row)) this.isDecided = false
     this.last.takeKey(row)
     const isNewer = change !== 0 && !this.isDecided && isNewerThan(row, ts)
     const decides = change !== 0 && !this.isDecided && !isNewer
     // The count stops at a lost value, because its type is unknown. A scan then reports it.
     const stops = decides && (change === changeBits || (change === putBit && this.count >= countMax))
-    if (stops || ++this.rows > rowsMax) {
+    if (stops || (isNewer && stopsAtNewer) || ++this.rows > rowsMax) {
       const key = row.key().subarray(0, -versionBytes)
       this.rest = this.isDecided ? afterVersions(key) : key
       return false
@@ -247,6 +252,10 @@ export class LiveCounter {
     return true
   }
 }
+
+/** The upper bound of a child. `high` is that of its parent. */
+const boundOf = (parent: Block, row: number, high: Bound): Bound =>
+  row + 1 < parent.count ? parent.key(row + 1) : high
 
 const isNewerThan = ({ keyEnd, keys }: RowCursor, ts: Uint8Array): boolean => {
   for (let i = 0, at = keyEnd - versionBytes; i < versionBytes; i++, at++)

@@ -127,6 +127,13 @@ test.each(seedRange(12, { fixed: 3 }))(
         expect(counted.count).toBeLessThanOrEqual(countMax)
         if (visible.length < changes.length) expect(counted.hasNewer).toBe(true)
         if (countMax === 1e9 && rowsMax === 1e9) expect(counted.rest).toBeUndefined()
+
+        const range = { start: bytes(start), end: bytes(end), ts: bytes(ts), countMax: 1e9, rowsMax: 1e9 }
+        const old = view.countLive({ ...range, stopsAtNewer: true })
+        const [newer] =
+          trees.between(start, end).find(([key, value]) => key.slice(-8) < ts && /^[PD]/.test(value)) ?? []
+        expect(old === undefined ? start : old.rest && text(old.rest)).toBe(newer?.slice(0, -8))
+        expect(old?.hasNewer).not.toBe(true)
       }
       const keys = times(420, (i) => bytes(name(i)))
       expect(view.firstVersions(keys).map((row) => row && [text(row.key), text(row.value)])).toEqual(
@@ -163,6 +170,9 @@ test("a count beside a memtable reads the changed leaves in batches, and only th
   const counted = view.countLive({ start: none, end: none, ts: new Uint8Array(8), countMax: 1e9, rowsMax: 1_500 })
   expect(counted).toMatchObject({ count: 9_999, rest: undefined })
   expect(table.statements).toBeLessThan(8)
+  const options = { start: none, end: none, ts: new Uint8Array(8), countMax: 1e9, rowsMax: 1_500, stopsAtNewer: true }
+  // A search for newer versions looks only at the memtable's entries.
+  expect(view.countLive(options)).toMatchObject({ rows: 41, rest: undefined })
 })
 
 test("a count stops at its limit, also in a leaf to which a memtable adds keys", () => {

@@ -1,11 +1,13 @@
 /**
  * The initial scan of a change feed registration, which finds what has changed since the registration's timestamp. It
- * first reads the locks of the range, unless the client wants only commits, and then reads the versions.
+ * first reads the locks of the range, unless the client wants only commits, and then reads the versions. It skips the
+ * parts in which the engine can rule out a later commit, so that its cost follows the changes and not the range's size.
  */
 import { type EngineError, isCorruption, type ReadView } from "@reefkv/engine"
 import {
   appendTimestamp,
   type cdcpb,
+  EMPTY,
   type KeyRange,
   keyInRange,
   keyOfVersioned,
@@ -60,9 +62,10 @@ export class ChangeScan {
     return [{ cf: "lock", range }, { cf: "write", range }, ...ofValues]
   }
 
-  /** Reads at most `entries` records. */
+  /** Reads at most `entries` records, or skips others with as much work. */
   step(view: ReadView, entries: number): Array<cdcpb.Event_Row> {
     const { cf, form, range } = this
+    if (cf === "write" && this.skipUnchanged(view, entries)) return []
     const reader = new MvccReader(view)
     const rows: Array<cdcpb.Event_Row> = []
     let bytes = 0
@@ -97,6 +100,23 @@ export class ChangeScan {
     this.cf = "write"
     this.start = range.start
     return rows
+  }
+
+  /** Lets the engine move the scan towards the next key with a later commit. Returns true if the scan has moved. */
+  private skipUnchanged(view: ReadView, rowsMax: number): boolean {
+    const { range, sinceTs, start } = this
+    const ts = appendTimestamp(EMPTY, sinceTs)
+    try {
+      const part = view.countLive?.({ start, end: range.end, ts, countMax: Infinity, rowsMax, stopsAtNewer: true })
+      if (part === undefined || part.hasNewer) return false
+      if (part.rest === undefined) this.over = true
+      else this.start = part.rest
+      return true
+    } catch (error) {
+      // Commits may precede the damage. The scan sends them, and then meets the same error.
+      if (isCorruption(error)) return false
+      throw error
+    }
   }
 
   /** Moves the scan past the damaged range of `error`, or rethrows the error. */
