@@ -113,7 +113,7 @@ export type { Duration } from "./time/duration.ts"
 
 // What `reefkv` needs to open a database, and to build its adapters on one.
 
-export { type Changes, changesUnder } from "./background/changes.ts"
+export { type Notice, watch } from "./background/changes.ts"
 export { afterDeletes } from "./calls/rowsChanged.ts"
 export { checkSlowMs } from "./calls/SlowCalls.ts"
 export { textsWith } from "./collections/keys/bounds.ts"
@@ -134,6 +134,7 @@ export { defaultLease } from "./queues/consuming/consume.ts"
 export type { Messages } from "./queues/definitions/queue.ts"
 export { loadCronLibrary } from "./queues/schedules/cron.ts"
 export { PageSize, pageBytesMax } from "./store/PageSize.ts"
+export { Alarm } from "./time/Alarm.ts"
 export { areTimersFaked, type Clock, makeClock, makeRealClock, realClock, timerMsMax } from "./time/Clock.ts"
 export { millisOf, msMax } from "./time/duration.ts"
 

@@ -169,6 +169,31 @@ test("a watch sends the values, and each later state", async () => {
   await reader.cancel()
 })
 
+test("a change wakes only the watches of its key, and all watches share one of the store", async () => {
+  using watch = spyOn(db.raw, "watch")
+  const store = new DenoStore(db.raw)
+  const [a, b] = [Uint8Array.of(2, 0x61, 0), Uint8Array.of(2, 0x62, 0)]
+  const waiters = [[a], [a, a], [a, b], [b]].map((keys) => {
+    const stop = new AbortController()
+    const rung = spyOn(store.changes(keys, stop.signal), "ring")
+    const next = () => new Promise<void>((resolve) => rung.mockImplementation(resolve))
+    return { next, rung, stop }
+  })
+  const [left, ofA, ofBoth, ofB] = waiters
+  // The start of the store's watch wakes all, because a change may have preceded it.
+  await Promise.all(waiters.map(({ next }) => next()))
+  left.stop.abort()
+  for (const { rung } of waiters) rung.mockClear()
+  await kv.set(["c"], "1")
+  await Promise.all([ofA.next(), kv.set(["a"], "1")])
+  await Promise.all([ofB.next(), kv.set(["b"], "1")])
+  expect([left, ofA, ofBoth, ofB].map(({ rung }) => rung.mock.calls.length)).toEqual([0, 1, 2, 1])
+  const signals = () => watch.mock.calls.map(([{ signal }]) => signal.aborted)
+  expect(signals()).toEqual([false])
+  for (const { stop } of waiters) stop.abort()
+  expect(signals()).toEqual([true])
+})
+
 test("a watch marks no key as unchanged, because Deno would show it as deleted", async () => {
   using created = spyOn(denokv.WatchOutput, "create")
   await kv.set(["same"], "1")

@@ -13,9 +13,10 @@
  */
 import { randomUUID } from "node:crypto"
 import type { ByteStore, KvSnapshot, KvTransaction } from "@reefkv/client"
-import { type Changes, changesUnder, join, packKey, pageBytesMax, realClock } from "@reefkv/database"
+import { type Alarm, join, packKey, pageBytesMax } from "@reefkv/database"
 import { compareBytes, denokv } from "@reefkv/wire"
 import { calculate } from "./arithmetic.ts"
+import { KeyChanges } from "./KeyChanges.ts"
 import { isArithmetic, VERSIONSTAMP_BYTES } from "./requests.ts"
 
 const name = new TextEncoder().encode("deno-kv")
@@ -77,8 +78,11 @@ const SWEEP_PAGE = 256
 
 export class DenoStore {
   private readonly store: ByteStore
+  private readonly keyChanges: KeyChanges
+
   constructor(store: ByteStore) {
     this.store = store
+    this.keyChanges = new KeyChanges(store, rows)
   }
 
   /**
@@ -117,9 +121,9 @@ export class DenoStore {
     })
   }
 
-  /** Returns notifications of changes to any key, until the signal aborts. */
-  changes(signal: AbortSignal): Changes {
-    return changesUnder(this.store, { prefix: rows }, { clock: realClock, signal })
+  /** Returns an alarm that rings when one of the keys changes, until the signal aborts. */
+  changes(keys: ReadonlyArray<Uint8Array>, signal: AbortSignal): Alarm {
+    return this.keyChanges.alarmFor(keys.map(rowOf), signal)
   }
 
   write({ checks, mutations }: denokv.AtomicWrite): Promise<denokv.AtomicWriteOutput> {

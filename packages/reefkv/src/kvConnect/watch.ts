@@ -9,12 +9,12 @@ import { compareBytes, denokv, encode } from "@reefkv/wire"
 import type { DenoStore } from "./DenoStore.ts"
 import type { Response } from "./listen.ts"
 
-/**
- * The shortest time between two reads of the watched keys. Every change in the database triggers a read, so a busy
- * database needs this limit.
- */
+/** The shortest time between two reads of the watched keys. Each of their changes triggers a read. */
 const pauseMs = 20
-/** After this much silence an empty message is sent, to show clients and proxies that the connection is alive. */
+/**
+ * After this much silence the keys are read again, because one may have expired. If none has, an empty message shows
+ * clients and proxies that the connection is alive.
+ */
 const silenceMsMax = 5_000
 
 export const watchKeys = async (store: DenoStore, request: denokv.Watch, response: Response): Promise<void> => {
@@ -30,7 +30,7 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   }
 
   const keys = request.keys.map(({ key }) => key)
-  const changes = store.changes(signal)
+  const changes = store.changes(keys, signal)
   let sent: ReadonlyArray<denokv.KvEntry | undefined> | undefined
   let sentMs = performance.now()
   try {
@@ -52,7 +52,7 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
         sentMs = performance.now()
       }
       sent = entries
-      await changes.next(silenceMsMax)
+      await changes.wait(silenceMsMax)
       await sleep(pauseMs, undefined, { signal })
     }
   } catch (error) {
