@@ -107,7 +107,7 @@ const runSystem = async (plan: Plan, subject: Subject, reefkvModule: string, set
   const dataDirectory = join(setup.directory, "data")
   const resultsFile = join(setup.directory, "results.jsonl")
   await writeFile(resultsFile, "")
-  const ports = await choosePorts(setup)
+  const ports = choosePorts(setup)
   const crashes: Array<string> = []
   const totalCpuMs: Record<string, number> = {}
   for (const { phases, rows, size } of passesOf(plan)) {

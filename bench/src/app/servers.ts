@@ -1,7 +1,8 @@
 /** Starts the server that a system needs, on loopback. */
 import { chownSync, existsSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { type Child, freePort, spawnChild } from "../process/child.ts"
+import { freePort } from "@reefkv/node/testing"
+import { type Child, spawnChild } from "../process/child.ts"
 import { postgresFolder } from "./peers.ts"
 import { postgresUser, type ServerAddress, type Task } from "./Task.ts"
 
@@ -25,7 +26,7 @@ const unprivileged = 65_534
 
 export const isRoot = (): boolean => process.getuid?.() === 0
 
-const portAt = async ({ firstPort }: Launcher, offset: number): Promise<number> =>
+const portAt = ({ firstPort }: Launcher, offset: number): number =>
   firstPort === undefined ? freePort() : firstPort + offset
 
 const startPostgres = async ({ dataDirectory }: Task, port: number): Promise<Starting> => {
@@ -76,8 +77,11 @@ const startOwner = (task: Task, { node, program }: Launcher): Starting => {
 export type Ports = readonly [number, number, number]
 
 /** A node remembers its addresses, so all phases of a system get the same ports. */
-export const choosePorts = (launcher: Launcher): Promise<Ports> =>
-  Promise.all([portAt(launcher, 0), portAt(launcher, 1), portAt(launcher, 2)])
+export const choosePorts = (launcher: Launcher): Ports => [
+  portAt(launcher, 0),
+  portAt(launcher, 1),
+  portAt(launcher, 2)
+]
 
 const start = async (task: Task, launcher: Launcher, ports: Ports): Promise<Starting | undefined> => {
   switch (task.system) {

@@ -1,8 +1,9 @@
 /** Three processes of `reefkv node` with default settings: the cluster that a user gets without tuning. */
 import { existsSync } from "node:fs"
 import { join } from "node:path"
+import { freeAddresses } from "@reefkv/node/testing"
 import { entryIn } from "../entryIn.ts"
-import { freePort, spawnChild, until } from "../process/child.ts"
+import { spawnChild, until } from "../process/child.ts"
 import { openControl, settleTimeoutMs } from "./control.ts"
 import { type Engine, keepsFiles, ownRoot, type ReefCluster, startReef, untilReplicated } from "./reefkv.ts"
 
@@ -30,8 +31,7 @@ export const startDefaultNodes = async (options: DefaultNodesOptions): Promise<D
   const { directory, engine, root = ownRoot } = options
   if (!existsSync(join(entryIn(root, "process", "node"), "../node"))) return startReef({ ...options, stores: nodes })
   const hasFiles = await keepsFiles(engine)
-  const peers: Array<string> = []
-  while (peers.length < nodes) peers.push(`127.0.0.1:${await freePort()}`)
+  const peers = freeAddresses(nodes)
   const stores = await Promise.all(
     peers.map(async (host, i) => {
       const child = spawnChild(`node ${i + 1}`, [

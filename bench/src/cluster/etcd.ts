@@ -5,7 +5,8 @@
  */
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
-import { type Child, freePort, spawnChild, until } from "../process/child.ts"
+import { freePort } from "@reefkv/node/testing"
+import { type Child, spawnChild, until } from "../process/child.ts"
 import { threeOnLoopback } from "../process/Machine.ts"
 import { headerBlock, LightConnection } from "./LightConnection.ts"
 import { countFields, type Field, message, smallNumber } from "./message.ts"
@@ -27,9 +28,8 @@ export interface EtcdTarget extends Target {
 }
 
 /** The members of one cluster. Each can be started again, with its data. */
-export const planEtcd = async (directory: string, flags: ReadonlyArray<string> = [], machines = threeOnLoopback) => {
-  const ports: Array<{ host: string; client: number; peer: number }> = []
-  for (const { host } of machines) ports.push({ host, client: await freePort(), peer: await freePort() })
+export const planEtcd = (directory: string, flags: ReadonlyArray<string> = [], machines = threeOnLoopback) => {
+  const ports = machines.map(({ host }) => ({ host, client: freePort(), peer: freePort() }))
   const cluster = ports.map(({ host, peer }, i) => `e${i}=http://${host}:${peer}`).join(",")
   const spawn = (i: number): Child => {
     const { client, host, peer } = ports[i]!
@@ -53,7 +53,7 @@ export const planEtcd = async (directory: string, flags: ReadonlyArray<string> =
 }
 
 export const startEtcd = async (directory: string, flags: ReadonlyArray<string> = []): Promise<EtcdTarget> => {
-  const { clientPorts, leader, spawn } = await planEtcd(directory, flags)
+  const { clientPorts, leader, spawn } = planEtcd(directory, flags)
   const children = clientPorts.map((_, i) => spawn(i))
   const port = clientPorts[await leader()]!
   const connection = await LightConnection.open("127.0.0.1", port)

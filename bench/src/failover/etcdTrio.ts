@@ -13,8 +13,8 @@ import type { Trio } from "./Trio.ts"
 const attemptMs = 100
 const retryPauseMs = 5
 
-export const startEtcdTrio = async (directory: string): Promise<Trio> => {
-  const { clientAddresses, leader, spawn } = await planEtcd(directory)
+export const startEtcdTrio = (directory: string): Trio => {
+  const { clientAddresses, leader, spawn } = planEtcd(directory)
   const scope = Scope.makeUnsafe()
   const options = { reconnectBackoffMs: 20, reconnectBackoffMaxMs: 20 }
   const channels = clientAddresses.map((address) =>
@@ -24,8 +24,8 @@ export const startEtcdTrio = async (directory: string): Promise<Trio> => {
   const put = (at: () => number, text: string) => {
     const request = etcdserverpb.PutRequest.create({ key: Buffer.from(text), value: Buffer.from(text) })
     return Effect.suspend(() => channels[at()]!.unary(services.KV.methods.Put, request, { timeoutMs: attemptMs })).pipe(
-      Effect.retry(Schedule.spaced(retryPauseMs)),
-      Effect.timeout(settleTimeoutMs),
+      Effect.retry(Schedule.spaced(retryPauseMs).pipe(Schedule.upTo({ duration: settleTimeoutMs }))),
+      Effect.mapError((error) => new Error(`etcd's member ${at()} takes no put: ${error.message}`)),
       Effect.runPromise
     )
   }

@@ -61,7 +61,7 @@ const buildCommand = async (target: string): Promise<string> => {
   return join(target, bin.reefkv)
 }
 
-type Start = (directory: string) => Promise<Trio>
+type Start = (directory: string) => Trio
 type NewDirectory = () => Promise<string>
 
 export const benchFailover = async (options: FailoverOptions): Promise<void> => {
@@ -93,7 +93,7 @@ const measureFirstWrites = async (systems: ReadonlyArray<Start>, starts: number,
   const all: Array<{ readonly system: string; readonly ms: number }> = []
   for (let round = 0; round < starts; round++) {
     for (const start of systems) {
-      const trio = await start(await newDirectory())
+      const trio = start(await newDirectory())
       try {
         await trio.write("first")
         all.push({ system: trio.name, ms: performance.now() - trio.children[0]!.startedMs })
@@ -120,7 +120,7 @@ const measurePauses = async (systems: ReadonlyArray<Start>, options: FailoverOpt
   const trios: Array<Trio> = []
   try {
     for (const start of times.some(([, count]) => count > 0) ? systems : []) {
-      trios.push(await start(await newDirectory()))
+      trios.push(start(await newDirectory()))
       await trios.at(-1)!.write("first")
     }
     for (const [signal, count] of times) {
@@ -159,7 +159,7 @@ const measureRates = async (options: FailoverOptions, newDirectory: NewDirectory
     const storeFlags = { "storage.api-version": "v2" }
     const single = await startReef({ engine, directory: await newDirectory(), stores: 3, storeFlags })
     closers.push(single.stop)
-    const nodes = await startNodes(commandSources, engine, await newDirectory())
+    const nodes = startNodes(commandSources, engine, await newDirectory())
     closers.push(() => closeTrio(nodes))
     // The harder case: one process serves the timestamps and the writes.
     await nodes.chooseVictim(true)

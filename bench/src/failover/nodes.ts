@@ -1,9 +1,10 @@
 /** Three processes of `reefkv node`, and the TypeScript client. A write is a transaction. */
 import { join } from "node:path"
 import { connect, type Kv } from "@reefkv/client"
+import { freePort } from "@reefkv/node/testing"
 import { settleTimeoutMs } from "../cluster/control.ts"
 import { type Engine, ownRoot } from "../cluster/reefkv.ts"
-import { freePort, spawnChild, until } from "../process/child.ts"
+import { spawnChild, until } from "../process/child.ts"
 import { threeOnLoopback } from "../process/Machine.ts"
 import type { Trio } from "./Trio.ts"
 
@@ -42,14 +43,8 @@ export const commandSources = join(ownRoot, "packages/reefkv/src/cli/reefkv.ts")
 export const balancingOff = { "leader-schedule-limit": 0, "hot-region-schedule-limit": 0 }
 
 /** `main`: the module of the command `reefkv`. */
-export const startNodes = async (
-  main: string,
-  engine: Engine,
-  directory: string,
-  machines = threeOnLoopback
-): Promise<Nodes> => {
-  const nodes: Array<{ readonly address: string; readonly storePort: number }> = []
-  for (const { host } of machines) nodes.push({ address: `${host}:${await freePort()}`, storePort: await freePort() })
+export const startNodes = (main: string, engine: Engine, directory: string, machines = threeOnLoopback): Nodes => {
+  const nodes = machines.map(({ host }) => ({ address: `${host}:${freePort()}`, storePort: freePort() }))
   const peers = nodes.map(({ address }) => address)
   const spawn = (i: number) =>
     spawnChild(`node ${i + 1}`, [

@@ -7,9 +7,10 @@ import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { connect, type Kv } from "@reefkv/client"
+import { freeAddresses } from "@reefkv/node/testing"
 import { openControl, settleTimeoutMs } from "../cluster/control.ts"
 import { type Engine, ownRoot, untilReplicated } from "../cluster/reefkv.ts"
-import { type Child, freePort, spawnChild, until } from "../process/child.ts"
+import { type Child, spawnChild, until } from "../process/child.ts"
 import { environment, environmentLine, table, writeJson } from "../report.ts"
 
 export interface SteadyOptions {
@@ -95,8 +96,7 @@ const measure = async (root: string, name: SetupName, options: SteadyOptions): P
   const { engine, rate, seconds } = options
   const { flags, nodes } = setups[name]
   const directory = await mkdtemp(join(options.directory ?? tmpdir(), "reefkv-bench-steady-"))
-  const peers: Array<string> = []
-  while (peers.length < nodes) peers.push(`127.0.0.1:${await freePort()}`)
+  const peers = freeAddresses(nodes)
   const children: ReadonlyArray<Child> = peers.map((host, i) =>
     spawnChild(`node ${i + 1}`, [
       ...[process.execPath, join(root, "packages/reefkv/src/cli/reefkv.ts"), "node"],

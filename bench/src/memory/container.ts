@@ -3,8 +3,9 @@
  * 256 MB. Node runs the built package. No limit is enforced, so a peak above it shows as a figure.
  */
 import { dirname, join } from "node:path"
+import { freePort } from "@reefkv/node/testing"
 import { buildPackage, buildProgram } from "../embedded/buildPackage.ts"
-import { freePort, spawnChild } from "../process/child.ts"
+import { spawnChild } from "../process/child.ts"
 import { memoryOf } from "../process/procfs.ts"
 import { table } from "../report.ts"
 import type { ApplicationTask, Phase } from "./application.ts"
@@ -47,7 +48,7 @@ export const measureContainer = async (
     backup: { to: join(directory, `${archive}-archive`), restoreIfEmpty: archive !== name }
   })
   const runNode = async (): Promise<Run> => {
-    const host = `127.0.0.1:${await freePort()}`
+    const host = `127.0.0.1:${freePort()}`
     const own = files("node")
     const node = spawnChild("node", [
       ...["node", ...nodeFlags, join(dirname(reefkvModule), "reefkv.js"), "node", "--host", host],

@@ -1,5 +1,4 @@
 /** Starts the processes of a benchmark, waits until they are ready, and stops all of them at the end. */
-import { createServer } from "node:net"
 import { commandOf } from "../../../packages/node/src/testing/commandOf.ts"
 
 const startTimeoutMs = 120_000
@@ -100,18 +99,6 @@ export const spawnChild = (
     }
   }
 }
-
-/** A port that is free now, for programs that cannot listen on port 0. */
-export const freePort = (): Promise<number> =>
-  new Promise((resolve, reject) => {
-    const server = createServer()
-    server.once("error", reject)
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address()
-      if (address === null || typeof address === "string") throw new Error("a TCP listener without a port")
-      server.close(() => resolve(address.port))
-    })
-  })
 
 export const until = async <A>(
   what: string,

@@ -59,7 +59,7 @@ const startSides = async (plan: Plan, setup: Setup, stack: AsyncDisposableStack)
       profileDirectory: undefined,
       server: undefined
     }
-    const ports = await choosePorts({ ...setup, firstPort: firstPort && firstPort + portsPerSide * i })
+    const ports = choosePorts({ ...setup, firstPort: firstPort && firstPort + portsPerSide * i })
     if (suite === "embedded" || suite === "server") await runTask({ ...task, phase: "load" }, setup, ports)
     const server = stack.use(await startServer(task, steady, ports))
     sides.push(stack.use(startSide({ ...task, server: server?.address }, steady)))

@@ -17,7 +17,7 @@ const retryPauseMs = 20
 const timeoutMs = 15_000
 
 export const startEtcdSubject = async (directory: string, machines: ReadonlyArray<Machine>): Promise<Subject> => {
-  const { clientAddresses, leader, spawn } = await planEtcd(directory, [], machines)
+  const { clientAddresses, leader, spawn } = planEtcd(directory, [], machines)
   const scope = Scope.makeUnsafe()
   const options = { reconnectBackoffMs: retryPauseMs, reconnectBackoffMaxMs: retryPauseMs }
   const channels = clientAddresses.map((address) =>

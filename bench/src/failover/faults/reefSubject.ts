@@ -19,7 +19,7 @@ export const startReefSubject = async (
   directory: string,
   machines: ReadonlyArray<Machine>
 ): Promise<Subject> => {
-  const nodes = await startNodes(options.main, options.engine, directory, machines)
+  const nodes = startNodes(options.main, options.engine, directory, machines)
   const closing = new AbortController()
   let witness = nodes.schedulerAddress
   let settings = {}
