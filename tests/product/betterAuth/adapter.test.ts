@@ -74,6 +74,14 @@ test("everyday calls read a few rows, however many there are", async () => {
     signIn: () => auth.api.signInEmail({ body: person("u8") }),
     signUp: () => auth.api.signUpEmail({ body: person("new") }),
     either: () => adapter.count({ model: "user", where: [is("id", id, or), is("email", "u9@example.org", or)] }),
+    ...Object.fromEntries(
+      (["asc", "desc"] as const).flatMap((direction) =>
+        ["id", "email"].map((field) => [
+          `page by ${field}, ${direction}`,
+          () => adapter.findMany({ model: "user", sortBy: { field, direction }, offset: 2, limit: 5 })
+        ])
+      )
+    ),
     deleteUser: () => adapter.delete({ model: "user", where: [is("id", id)] })
   }
   for (const [name, call] of Object.entries(calls)) expect(await rowsReadBy(call), name).toBeWithin(1, 15)
@@ -114,6 +122,32 @@ test("a search by an index finds what a search without one finds", async () => {
   expect(await ids("plain", is("count", -1, { operator: "ne" }))).toEqual(["r3", "r4", "r5", "r6", "r7", "r8"])
   const many = [...Array.from({ length: 1_500 }, (_, i) => `t${i}`), "B"]
   expect(await ids("indexed", is("text", many, { operator: "in" }))).toEqual(["r10", "r2", "r6"])
+})
+
+test("a sort by an index gives the pages that a sort without one gives", async () => {
+  const fields = (index: boolean) =>
+    ({ text: { type: "string", required: false, index }, count: { type: "number" } }) as const
+  const { adapter, add } = adapterWith({ plain: { fields: fields(false) }, indexed: { fields: fields(true) } })
+  const texts = ["😀", "a", null, "\uffff", "B"]
+  for (let i = 0; i < 10; i++)
+    for (const model of ["plain", "indexed"]) await add(model, { id: `r${i}`, text: texts[i % 5], count: i % 2 })
+  const page = async (model: string, direction: "asc" | "desc", more: object) =>
+    (await adapter.findMany<Row>({ model, sortBy: { field: "text", direction }, ...more })).map(({ id }) => id)
+
+  const ascending = ["r2", "r7", "r4", "r9", "r1", "r6", "r3", "r8", "r0", "r5"]
+  for (const model of ["plain", "indexed"]) {
+    for (const [direction, all] of [
+      ["asc", ascending],
+      ["desc", ascending.toReversed()]
+    ] as const) {
+      expect(await page(model, direction, {})).toEqual(all)
+      expect(await page(model, direction, { limit: 1_000_000 })).toEqual(all)
+      expect(await page(model, direction, { limit: 0 })).toEqual([])
+      expect(await page(model, direction, { offset: 3, limit: 4 })).toEqual(all.slice(3, 7))
+      const odd = all.filter((id) => Number(id[1]) % 2 === 1)
+      expect(await page(model, direction, { where: [is("count", 1)], offset: 1, limit: 3 })).toEqual(odd.slice(1, 4))
+    }
+  }
 })
 
 test("a value that no row can have finds nothing", async () => {

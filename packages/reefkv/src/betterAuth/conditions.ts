@@ -1,6 +1,6 @@
 /** better-auth's conditions and sort order, with the meaning that its SQL adapters give them. */
 
-import { errorIn } from "@reefkv/database"
+import { compareStrings, errorIn } from "@reefkv/database"
 import type { CleanedWhere } from "better-auth/adapters"
 import type { Model, Row } from "./Model.ts"
 
@@ -44,12 +44,13 @@ export const comparable = (value: unknown): unknown => {
   return typeof value === "object" && value !== null ? JSON.stringify(value) : (value ?? null)
 }
 
-/** Compares two values; null sorts first. Returns NaN if the values have different types. */
+/** Compares two values in the order of an index; null sorts first. Returns NaN if the values have different types. */
 export const compare = (first: unknown, second: unknown): number => {
   const [a, b] = [comparable(first), comparable(second)] as [number | null, number | null]
   if (a === b) return 0
   if (a === null || b === null) return a === null ? -1 : 1
   if (typeof a !== typeof b) return Number.NaN
+  if (typeof a === "string") return compareStrings(a, String(b))
   return a < b ? -1 : a > b ? 1 : Number.NaN
 }
 

@@ -2,7 +2,7 @@
 import { CollectionError } from "@reefkv/database"
 import type { Reader } from "./Access.ts"
 import { compare, type Filter, matcherOf } from "./conditions.ts"
-import { type LookUp, lookUpsOf, type Search } from "./lookUps.ts"
+import { allRows, isIndexed, type LookUp, lookUpsOf, type Search } from "./lookUps.ts"
 import type { Id, Model, Row } from "./Model.ts"
 
 export interface Window {
@@ -16,6 +16,8 @@ export interface Window {
  * size.
  */
 const surplusRowsMin = 1_000
+/** `find` gets only pages that end within this many rows. If it cannot walk the index, it refuses to sort many more. */
+const walkedRowsMax = 10_000
 
 const onlySearch = ([first, ...others]: ReadonlyArray<LookUp>): Search | undefined =>
   first !== undefined && others.length === 0 && "search" in first ? first.search : undefined
@@ -62,9 +64,16 @@ export const findRows = async (
     return search(reader.in(model.rows), { where, offset, ...(limit !== undefined && { limit }) }).values()
 
   const { direction = "asc", field = "id" } = sortBy ?? {}
-  const sign = direction === "desc" ? -1 : 1
-  const inOrder = (a: Row, b: Row) => sign * (compare(a[field], b[field]) || compare(a.id, b.id))
+  const reverse = direction === "desc"
   const end = offset + (limit ?? Number.POSITIVE_INFINITY)
+  if (lookUps === allRows && isIndexed(model, field) && end <= walkedRowsMax) {
+    const sort = [...new Set([field, "id"])].map((on) => ({ on, reverse }))
+    const options = { where, sort, offset, limit: end - offset }
+    return reader.in(model.rows).find({}, options).values()
+  }
+
+  const sign = reverse ? -1 : 1
+  const inOrder = (a: Row, b: Row) => sign * (compare(a[field], b[field]) || compare(a.id, b.id))
   const rows: Array<Row> = []
   for await (const row of matching(reader, model, lookUps, where))
     if (rows.push(row) >= 2 * end + surplusRowsMin) rows.sort(inOrder).length = end

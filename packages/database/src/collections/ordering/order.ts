@@ -50,7 +50,7 @@ export const compareBytes = (a: Uint8Array, b: Uint8Array): number => {
 }
 
 /** Compares strings by code point. The operator `<` compares UTF-16 units, and so would put an emoji before U+FFFF. */
-const compareStrings = (a: string, b: string): number => {
+export const compareStrings = (a: string, b: string): number => {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) if (a.charCodeAt(i) !== b.charCodeAt(i)) return a.codePointAt(i)! - b.codePointAt(i)!
   return a.length - b.length
