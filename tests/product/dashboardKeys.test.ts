@@ -80,6 +80,7 @@ test("both kinds of keys can be read in any order, but a write beside the other 
       // A long value is stored where a raw scan finds it, and must not count as a raw key.
       { op: "put", key: "a", value: "2".repeat(4_000) },
       { op: "delete", key: "a" },
+      { op: "put", ...raw, value: "1" },
       { op: "put", key: "a", value: "2" },
       { op: "put", key: "b", value: "2" },
       { op: "get", ...raw },
@@ -99,6 +100,7 @@ test("both kinds of keys can be read in any order, but a write beside the other 
       "deleted the raw key",
       "the transactional key was written",
       "deleted the transactional key",
+      expect.stringContaining("has old versions of transactional keys"),
       "the transactional key was written",
       "the transactional key was written",
       "no such raw key",

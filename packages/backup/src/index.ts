@@ -22,6 +22,7 @@ export {
   type ClusterData,
   dataOf,
   findKind,
+  findUsedKind,
   isOfTransaction,
   type KeyForm,
   type KindData

@@ -32,11 +32,9 @@ export const connectKeys: ConnectKeys = Effect.fnUntraced(function* ({ apiVersio
       // A cluster whose regions are split at raw keys refuses all transactions.
       Effect.catch((error) => (error.reason === "refused" ? Effect.succeed(false) : Effect.fail(error)))
     ),
-    hasRawKeys: Effect.promise(() => import("@reefkv/backup")).pipe(
-      Effect.flatMap(({ findKind }) => findKind(raw)),
-      Effect.map((kind) => kind === "raw"),
-      // The cluster has both kinds.
-      Effect.catchTag("BackupError", () => Effect.succeed(true))
+    storedKind: Effect.promise(() => import("@reefkv/backup")).pipe(
+      Effect.flatMap(({ findUsedKind }) => findUsedKind(raw)),
+      Effect.catchTag("BackupError", () => Effect.succeed("both" as const))
     ),
     raw: {
       get: (key) => raw.get(key),
