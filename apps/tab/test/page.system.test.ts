@@ -66,7 +66,9 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
 
   test("an unknown run is a plain error, and the worker of these tests lacks the newest built-ins", async () => {
     await page.goto(`${served.url}?run=nosuch`)
-    expect(await page.getByRole("alert").textContent()).toMatch(/^There is no run "nosuch"\. This page has: .*\bmix\b/)
+    const error = await page.getByRole("alert").textContent()
+    expect(error).toMatch(/^There is no run "nosuch"\. This page has: .*\bmix\b/)
+    expect(error.length).toBeLessThan(1_000)
     const worker = page.workers().at(-1)
     expect(await worker.evaluate("String(Map.prototype.getOrInsertComputed)")).not.toContain("native code")
   })

@@ -9,12 +9,17 @@ import type { Frame, RanResult, RunName } from "./protocol.ts"
 const frameMs = 50
 const traceLines = 400
 
+/** Hundreds of runs are in groups, such as `scenario/`. Their names would fill several screens. */
+const unknownRun = (name: string): Error => {
+  const names = new Set(clusterWorkloads.map((workload) => workload.name.replace(/\/.*/, "/…")))
+  return new Error(
+    `There is no run "${name}". This page has: ${[...names].join(", ")}. The command "bun run sim list" prints the full names.`
+  )
+}
+
 export const watchRun = (run: RunName, onFrame: ((frame: Frame) => void) | undefined): RanResult => {
   const workload = clusterWorkloads.find(({ name }) => name === run.workload)
-  if (workload === undefined)
-    throw new Error(
-      `There is no run "${run.workload}". This page has: ${clusterWorkloads.map(({ name }) => name).join(", ")}.`
-    )
+  if (workload === undefined) throw unknownRun(run.workload)
   const startedMs = performance.now()
   let observer: Observer | undefined
   const result: RunResult = runSeed(workload, run.seed, {
