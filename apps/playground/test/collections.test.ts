@@ -33,7 +33,8 @@ test("a user's collection of the same name is left alone", async () => {
 test.each([
   ["another key", { key: [String] }, "a"],
   ["another index", { key: [Number], index: ["name"] }, 1],
-  ["a unique index", { key: [Number], unique: ["city"] }, 1]
+  ["a unique index", { key: [Number], unique: ["city"] }, 1],
+  ["a migration", { key: [Number], migrations: [{ up: (row) => row }] }, 1]
 ])("a user's empty collection with %s is left alone", async (_, options, key) => {
   await using db = await open()
   const mine = db.in(collection("demo_cities", { ...options, value: unchecked() }))

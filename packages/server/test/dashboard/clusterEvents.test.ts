@@ -46,3 +46,14 @@ test("a store's question arrives after the scheduler's answer, and is still told
   nowMs += holdMs
   expect(events.take().map(({ text }) => text)).toEqual(["later"])
 })
+
+test("the bound of a topic counts only the events that still wait", () => {
+  let nowMs = 0
+  const events = new ClusterEvents(() => nowMs)
+  // Together, the rounds exceed the bound.
+  for (let round = 0; round < 6; round++) {
+    for (let i = 0; i < 1_000; i++) events.add(row(nowMs, "split", { topic: "split" }))
+    nowMs += holdMs
+    expect(events.take().length).toBe(1_000)
+  }
+})
