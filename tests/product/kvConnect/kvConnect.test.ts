@@ -3,6 +3,7 @@ import { afterAll, describe, expect, spyOn, test } from "bun:test"
 import { once } from "node:events"
 import { connect as connectHttp2 } from "node:http2"
 import { type Kv, type KvService, KvU64, makeLimitedV8Serializer, openKv } from "@deno/kv"
+import { Alarm } from "@reefkv/database"
 import { denokv } from "@reefkv/wire"
 import { KvError, open } from "../../../packages/reefkv/src/index.ts"
 import { DenoStore } from "../../../packages/reefkv/src/kvConnect/DenoStore.ts"
@@ -192,6 +193,20 @@ test("a change wakes only the watches of its key, and all watches share one of t
   expect(signals()).toEqual([false])
   for (const { stop } of waiters) stop.abort()
   expect(signals()).toEqual([true])
+})
+
+test("a watch waits no longer than until the first of its keys expires", async () => {
+  const nowMs = Date.now()
+  using _now = spyOn(Date, "now").mockReturnValue(nowMs)
+  await kv.set(["expiring", 1], "late", { expireIn: 3_000 })
+  await kv.set(["expiring", 2], "early", { expireIn: 2_000 })
+  await kv.set(["expiring", 3], "never")
+  using wait = spyOn(Alarm.prototype, "wait")
+  const reader = kv.watch([1, 2, 3, 4].map((id) => ["expiring", id])).getReader()
+  await reader.read()
+  // The server begins its next wait before the client gets a message.
+  expect(wait).toHaveBeenCalledWith(2_000)
+  await reader.cancel()
 })
 
 test("a watch marks no key as unchanged, because Deno would show it as deleted", async () => {

@@ -112,13 +112,15 @@ export class DenoStore {
     })
   }
 
-  /** The entries of the keys as of one moment. */
-  async readKeys(keys: ReadonlyArray<Uint8Array>): Promise<Array<denokv.KvEntry | undefined>> {
-    const found = await this.store.snapshot().getMany(keys.map(rowOf))
-    return keys.map((key, i) => {
-      const row = decodeRow(found[i])
-      return row && entryOf(key, row)
-    })
+  /** The entries of the keys as of one moment, and the time at which the first of them expires, or infinity. */
+  async readKeys(
+    keys: ReadonlyArray<Uint8Array>
+  ): Promise<{ entries: Array<denokv.KvEntry | undefined>; expireAtMs: number }> {
+    const found = (await this.store.snapshot().getMany(keys.map(rowOf))).map(decodeRow)
+    return {
+      entries: found.map((row, i) => row && entryOf(keys[i]!, row)),
+      expireAtMs: Math.min(...found.map((row) => row?.expireAtMs || Number.POSITIVE_INFINITY))
+    }
   }
 
   /** Returns an alarm that rings when one of the keys changes, until the signal aborts. */

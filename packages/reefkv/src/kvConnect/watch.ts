@@ -12,8 +12,8 @@ import type { Response } from "./listen.ts"
 /** The shortest time between two reads of the watched keys. Each of their changes triggers a read. */
 const pauseMs = 20
 /**
- * After this much silence the keys are read again, because one may have expired. If none has, an empty message shows
- * clients and proxies that the connection is alive.
+ * After this much silence the keys are read again, because the store's watch may have been interrupted. If none has
+ * changed, an empty message shows clients and proxies that the connection is alive.
  */
 const silenceMsMax = 5_000
 
@@ -35,7 +35,7 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
   let sentMs = performance.now()
   try {
     while (!signal.aborted) {
-      const entries = await store.readKeys(keys)
+      const { entries, expireAtMs } = await store.readKeys(keys)
       if (sent === undefined) {
         response.setHeader("content-type", "application/octet-stream")
         // Turn off nginx's buffering, which would hold the messages back until its buffer is full.
@@ -52,7 +52,8 @@ export const watchKeys = async (store: DenoStore, request: denokv.Watch, respons
         sentMs = performance.now()
       }
       sent = entries
-      await changes.wait(silenceMsMax)
+      // An expiry writes nothing, so it rings no alarm.
+      await changes.wait(Math.max(0, Math.min(silenceMsMax, expireAtMs - Date.now())))
       await sleep(pauseMs, undefined, { signal })
     }
   } catch (error) {
