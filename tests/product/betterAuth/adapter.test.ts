@@ -150,6 +150,14 @@ test("a sort by an index gives the pages that a sort without one gives", async (
   }
 })
 
+test("a sort accepts a field whose values no index could hold", async () => {
+  const { adapter, add } = adapterWith({ post: { fields: { tags: { type: "string[]" } } } })
+  await add("post", { id: "first", tags: ["b"] })
+  await add("post", { id: "second", tags: ["a", "c"] })
+  const sorted = await adapter.findMany<Row>({ model: "post", sortBy: { field: "tags", direction: "asc" } })
+  expect(sorted.map(({ id }) => id)).toEqual(["second", "first"])
+})
+
 test("a value that no row can have finds nothing", async () => {
   const { addUser, ids } = adapterWith()
   await addUser("ada")
