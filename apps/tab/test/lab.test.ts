@@ -128,6 +128,17 @@ test("a link keeps the seed, what was done and the moment", () => {
   expect(linkTargetOf(linkOf(recipe, 2_000))).toEqual({ type: "cluster", recipe, atMs: 2_000, plays: false })
 })
 
+test("a mistake in a link is named, and not replaced by a default", () => {
+  const errorOf = (search: string) => linkTargetOf(search).error
+  expect(errorOf("?run=mix&seed=abc")).toBe('"seed" must be a whole number, but is "abc".')
+  expect(errorOf("?at=-1")).toContain('"at" must be')
+  expect(errorOf("?stores=7")).toBe("A cluster can have 1 to 6 stores, not 7.")
+  expect(errorOf("?stores=0")).toContain("not 0")
+  expect(errorOf("?do=3000 load 200%0Akill 2")).toContain('but one is "kill 2"')
+  for (const search of ["", "?stores=1&do=", "?stores=6&seed=0&do=1 add%0A"])
+    expect(linkTargetOf(search).type).toBe("cluster")
+})
+
 /** The lines of each step. Fails if a step ends only because its time is over. */
 const take = ({ atMs, recipe, steps }: Tour): ReadonlyArray<ReadonlyArray<Line>> => {
   const lab = repeat(recipe, atMs, 1_000)

@@ -73,6 +73,15 @@ describe.skipIf(chromiumPath === undefined)(title, () => {
     expect(await worker.evaluate("String(Map.prototype.getOrInsertComputed)")).not.toContain("native code")
   })
 
+  test("an unknown tour and a mistake in the address are plain errors", async () => {
+    await page.goto(`${served.url}?tour=nosuch`)
+    expect(await page.getByRole("alert").textContent()).toStartWith(
+      'There is no tour "nosuch". This page has: election'
+    )
+    await page.goto(`${served.url}?stores=99`)
+    expect(await page.getByRole("alert").textContent()).toStartWith("A cluster can have 1 to 6 stores")
+  })
+
   test("a busy port is a plain error", async () => {
     const { port } = new URL(served.url)
     const child = Bun.spawn([process.execPath, `${import.meta.dir}/../src/main.ts`, "--port", port], { stderr: "pipe" })

@@ -51,6 +51,7 @@ export const App = ({ player }: { readonly player: Player }) => {
   useEffect(() => {
     const linked = linkTargetOf(location.search)
     if (linked.type === "run") player.watch(linked.run)
+    else if (linked.type === "mistake") player.refuse(linked.error)
     else if (linked.type === "tour") tour.begin(linked.name)
     else {
       player.begin(linked.recipe, linked.atMs)

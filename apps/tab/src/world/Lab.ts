@@ -4,7 +4,7 @@
  */
 import { type Cluster, guarded, Cluster as SimCluster, type SimStore, Trace, World } from "@reefkv/sim"
 import { messageOf } from "@reefkv/wire"
-import { labOptions, storesMax } from "./labOptions.ts"
+import { labOptions } from "./labOptions.ts"
 import { Observer } from "./Observer.ts"
 import { People } from "./People.ts"
 import type { Deed, Frame, Recipe } from "./protocol.ts"
@@ -47,7 +47,7 @@ export class Lab {
     // then has two voters for a moment.
     this.cluster.checkers.splice(this.cluster.checkers.indexOf(this.cluster.operators), 1)
     this.cluster.regions.mayBeDamaged = (storeId) => this.cluster.storeOf(storeId)?.disk.hasRotted === true
-    const first = this.cluster.stores.slice(0, Math.min(stores, storesMax))
+    const first = this.cluster.stores.slice(0, stores)
     for (const store of this.cluster.stores) store.wanted = false
     guarded(() => {
       this.cluster.start()

@@ -4,9 +4,7 @@
  */
 import { defaultStoreConfig } from "@reefkv/core"
 import type { ClusterOptions } from "@reefkv/sim"
-
-/** Stores that can ever be in the cluster. Those above the recipe's number join later. */
-export const storesMax = 6
+import { storesMax } from "./protocol.ts"
 
 export const labOptions = (seed: number): ClusterOptions => ({
   seed,

@@ -1,6 +1,9 @@
 /** What the page and its worker tell each other. Times are virtual milliseconds since the cluster was started, unless named otherwise. */
 import type { Action, LiveMessage, RegionDetail } from "@reefkv/server"
 
+/** Stores that can ever be in the cluster. Those above the recipe's number join later. */
+export const storesMax = 6
+
 /** One thing that was done to the cluster, as it is typed into the console. */
 export interface Deed {
   readonly atMs: number

@@ -1,6 +1,6 @@
 /** The machines and the messages between them. What can be done to a store is below, when one is chosen. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react"
-import type { StageStore } from "../../world/protocol.ts"
+import { type StageStore, storesMax } from "../../world/protocol.ts"
 import { emptyStage } from "../state/History.ts"
 import { usePlayer, useShown } from "../state/usePlayer.ts"
 import { Flights } from "./Flights.ts"
@@ -9,7 +9,6 @@ import { pointsOf } from "./points.ts"
 import { Shapes } from "./Shapes.tsx"
 import { StoreNode } from "./StoreNode.tsx"
 
-const storesMax = 6
 const seedMax = 10_000
 
 /** The address says which one it is. */

@@ -23,7 +23,7 @@ export interface Shown {
   /** Set while a run is shown to which nothing can be done. */
   readonly run: RunName | undefined
   readonly ran: RanResult | undefined
-  /** Why the run cannot be shown. */
+  /** Why the address cannot be shown. */
   readonly error: string | undefined
   /** The time up to which a cluster is being repeated; undefined once it is there. */
   readonly repeatsToMs: number | undefined
@@ -87,6 +87,11 @@ export class Player {
     this.reset()
     this.change({ run, recipe: { seed: run.seed, stores: 0, deeds: [] } })
     this.send({ type: "watch", id: this.id, run })
+  }
+  /** Shows an error in place of a cluster. */
+  refuse(error: string): void {
+    this.reset()
+    this.change({ error })
   }
   play(speed = this.shown.speed, until?: Until): void {
     if (this.shown.run !== undefined) {

@@ -38,7 +38,8 @@ export const useTour = (player: Player): TourState => {
     begin: useCallback(
       (name) => {
         const next = tours.find((one) => one.name === name)
-        if (next === undefined) return player.begin({ seed: 1, stores: 3, deeds: [] }, 3_000)
+        if (next === undefined)
+          return player.refuse(`There is no tour "${name}". This page has: ${tours.map((one) => one.name).join(", ")}.`)
         history.replaceState(undefined, "", `?tour=${name}`)
         start(next)
       },
