@@ -70,7 +70,7 @@ const withEqualWork = ({ name, settings, ...servers }: Contestant): Contestant =
 
 const startEtcd = async (parent: string, stack: AsyncDisposableStack): Promise<Contestant> => {
   const directory = await mkdtemp(join(parent, "etcd-"))
-  const { clientPorts, leader, spawn } = await planEtcd(directory)
+  const { clientPorts, leader, spawn } = planEtcd(directory)
   const children = clientPorts.map((_, i) => spawn(i))
   stack.defer(async () => void (await Promise.all(children.map((child) => child.stop()))))
   // Only the leader, which is faster than all three.
