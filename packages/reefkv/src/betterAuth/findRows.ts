@@ -2,7 +2,7 @@
 import { CollectionError } from "@reefkv/database"
 import type { Reader } from "./Access.ts"
 import { compare, type Filter, matcherOf } from "./conditions.ts"
-import { allRows, isIndexed, type LookUp, lookUpsOf, type Search } from "./lookUps.ts"
+import { isIndexed, type LookUp, lookUpsOf, type Search } from "./lookUps.ts"
 import type { Id, Model, Row } from "./Model.ts"
 
 export interface Window {
@@ -18,6 +18,8 @@ export interface Window {
 const surplusRowsMin = 1_000
 /** `find` gets only pages that end within this many rows. If it cannot walk the index, it refuses to sort many more. */
 const walkedRowsMax = 10_000
+
+const isEmpty = ({ all, any }: Filter): boolean => all.length + any.length === 0
 
 const onlySearch = ([first, ...others]: ReadonlyArray<LookUp>): Search | undefined =>
   first !== undefined && others.length === 0 && "search" in first ? first.search : undefined
@@ -66,10 +68,13 @@ export const findRows = async (
   const { direction = "asc", field = "id" } = sortBy ?? {}
   const reverse = direction === "desc"
   const end = offset + (limit ?? Number.POSITIVE_INFINITY)
-  if (lookUps === allRows && isIndexed(model, field) && end <= walkedRowsMax) {
+  // With a condition that few rows meet, a walk of the index is slower than a scan.
+  if (isEmpty(filter) && isIndexed(model, field) && end <= walkedRowsMax) {
     const sort = [...new Set([field, "id"])].map((on) => ({ on, reverse }))
-    const options = { where, sort, offset, limit: end - offset }
-    return reader.in(model.rows).find({}, options).values()
+    return reader
+      .in(model.rows)
+      .find({}, { sort, offset, limit: end - offset })
+      .values()
   }
 
   const sign = reverse ? -1 : 1
@@ -81,7 +86,7 @@ export const findRows = async (
 }
 
 export const countRows = async (reader: Reader, model: Model, filter: Filter): Promise<number> => {
-  if (filter.all.length + filter.any.length === 0) return reader.in(model.rows).count()
+  if (isEmpty(filter)) return reader.in(model.rows).count()
   let count = 0
   for await (const _ of matching(reader, model, lookUpsOf(model, filter), matcherOf(filter))) count++
   return count
