@@ -13,29 +13,38 @@ const cell = (label: string, variant: string, p50Micros: number, p50MarginPercen
   variant,
   p50Micros,
   p50MarginPercent,
+  // The two rounds at each end of the margin differ by engine, so engines whose margins overlap take turns in the lead.
+  roundMicros: Array.from({ length: 10 }, (_, round) => {
+    const factor = round < 4 ? 1 + p50MarginPercent / 100 : 1
+    return round < 2 === (variant === "sqlite") ? p50Micros * factor : p50Micros / factor
+  }),
   cpuPercent,
   blockedPercent: 0
 })
 const headingsOf = (...variants: Array<string>) => new Map(variants.map((variant) => [variant, variant]))
 
 test("the margin passes one disturbed round on each side, but not two", () => {
-  expect(estimateOf(roundsOf(4, 4, 90, 4, 4, 1, 4, 4, 4, 4), 2)).toEqual({ p50Micros: 2000, p50MarginPercent: 0 })
+  expect(estimateOf(roundsOf(4, 4, 90, 4, 4, 1, 4, 4, 4, 4), 2)).toMatchObject({ p50Micros: 2000, p50MarginPercent: 0 })
   expect(estimateOf(roundsOf(4, 4, 90, 4, 4, 6, 4, 4, 4, 4), 2).p50MarginPercent).toBe(50)
   expect(estimateOf(roundsOf(4, 4, 2, 4, 4, 1, 4, 4, 4, 4), 2).p50MarginPercent).toBe(100)
   expect(() => estimateOf(roundsOf(4, 4), 2)).toThrow("expected 10 rounds, got 2")
 })
 
+const steady = (ms: number) => Array<number>(10).fill(ms)
+const swaying = (low: number, high: number) => steady(0).map((_, round) => (round % 2 === 0 ? low : high))
+
 test.each([
-  ["ranked", "10±2 11±2"],
-  ["ranked", "100±90 10±90"],
-  ["tied", "10±5 11±15"],
-  ["too noisy", "10±5 11±16"],
-  ["too noisy", "1±1 10±40 15±40"],
-  ["tied", "1±80 10±5 10.5±5"],
-  ["too noisy", "10±1 10.1±1 20±200"]
-])("a row is %s with the times %s", (ranking, times) => {
-  const estimates = times.split(" ").map((time) => cell("get", "", ...time.split("±").map(Number)))
-  expect(rankingOf(estimates)).toBe(ranking)
+  ["ranked", "steady times", [steady(10), steady(11)]],
+  ["ranked", "a machine whose speed changes for both", [swaying(10, 30), swaying(12, 36)]],
+  ["ranked", "one disturbed round", [steady(10).with(3, 90), steady(11)]],
+  ["too noisy", "two disturbed rounds", [steady(10).with(3, 90).with(7, 90), steady(11)]],
+  ["tied", "equal times", [steady(10), steady(10)]],
+  ["tied", "a changing lead within 15%", [swaying(10, 12), steady(11.5)]],
+  ["too noisy", "a changing lead beyond 15%", [swaying(10, 14), steady(12.5)]],
+  ["tied", "a noisy engine that is always ahead", [swaying(1, 5), swaying(10, 11), steady(10.6)]],
+  ["too noisy", "a noisy engine among equal ones", [steady(10), steady(10), swaying(5, 40)]]
+])("a row is %s with %s", (ranking, _, engines) => {
+  expect(rankingOf(engines.map((times) => estimateOf(roundsOf(...times), 1)))).toBe(ranking)
 })
 
 test("the engines take turns, and each gets the median of its own rounds", async () => {
@@ -79,7 +88,7 @@ test("a cell has the median, its margin and the ratio to the fastest of its row"
 test("a quiet run says that it ranks the engines, and one on a busy machine warns", () => {
   const summaryAt = (cpuPercent: number) =>
     summaryOf([cell("get", "a", 1, 2, cpuPercent), cell("get", "b", 2, 2, cpuPercent)], headingsOf("a", "b"))
-  expect(summaryAt(95)).toEndWith("\n\nThe margins are narrow enough to rank the engines.")
+  expect(summaryAt(95)).toEndWith("\n\nThe rounds agree well enough to rank the engines.")
   expect(summaryAt(40)).toContain("the engines waited for a core 60% of the time")
 })
 

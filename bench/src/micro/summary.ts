@@ -31,7 +31,7 @@ const verdictOf = (rankings: ReadonlyArray<Ranking>): ReadonlyArray<string> => {
       ? []
       : [`= Some engines are equally fast, within margins of at most ${tieMarginPercentMax}%.`]),
     noisy === 0
-      ? "The margins are narrow enough to rank the engines."
+      ? "The rounds agree well enough to rank the engines."
       : `? Too noisy to rank all engines in ${noisy} of ${rankings.length} rows. Try an idle machine, or a longer --time.`
   ]
 }
