@@ -1,7 +1,7 @@
 /** Requests to the scheduler and the stores that are not part of a measurement: finding the regions and splitting them. */
-import { type GrpcChannel, makeGrpcChannel } from "@reefkv/rpc"
+import { type GrpcChannel, GrpcCode, makeGrpcChannel } from "@reefkv/rpc"
 import { compareBytes, type KeyMode, kvrpcpb, type metapb, pdpb, services, toRegionKey } from "@reefkv/wire"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Schedule, Scope } from "effect"
 import { until } from "../process/child.ts"
 
 export const settleTimeoutMs = 60_000
@@ -21,6 +21,11 @@ export interface Control {
 }
 
 const regionsPerScan = 1_000
+/** A starting cluster refuses lookups until it has checked the archive of its backup. Clients wait for that. */
+const whileUnavailable = {
+  while: ({ code }: { readonly code: number }) => code === GrpcCode.unavailable,
+  schedule: Schedule.spaced(50).pipe(Schedule.upTo({ duration: settleTimeoutMs }))
+}
 
 export const openControl = async (schedulerAddress: string): Promise<Control> => {
   const scope = Effect.runSync(Scope.make())
@@ -43,7 +48,7 @@ export const openControl = async (schedulerAddress: string): Promise<Control> =>
     let startKey: Uint8Array = new Uint8Array(0)
     for (;;) {
       const request = pdpb.ScanRegionsRequest.create({ header, startKey, limit: regionsPerScan })
-      const reply = await Effect.runPromise(pd.unary(ScanRegions, request))
+      const reply = await Effect.runPromise(Effect.retry(pd.unary(ScanRegions, request), whileUnavailable))
       for (const { leader, region } of reply.regions) {
         if (region === undefined || leader === undefined || leader.id === 0) return []
         found.push({ region, leader, address: await addressOf(leader.storeId) })
