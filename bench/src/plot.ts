@@ -1,4 +1,4 @@
-/** Draws line and bar charts as SVG, readable on light and dark pages. Each scale begins at 0. */
+/** Draws line and bar charts as SVG, readable on light and dark pages. */
 
 export interface Series {
   readonly name: string
@@ -117,34 +117,38 @@ export const plotSvg = ({ series, title, xLabel, yLabel }: Plot): string => {
   ])
 }
 
-export interface BarChart {
-  readonly title: string
-  /** The names of the bars in each group, for the legend. */
-  readonly names: ReadonlyArray<string>
-  readonly groups: ReadonlyArray<{ readonly label: string; readonly values: ReadonlyArray<number> }>
+export interface RatioGroup {
+  readonly label: string
+  /** A ratio above 1 means faster. */
+  readonly bars: ReadonlyArray<{ readonly label: string; readonly ratio: number }>
 }
 
-const bars = { left: 300, right: 810, top: 76, height: 15, groupGap: 14, legendStep: 160 }
+const bars = { labelsEnd: 310, axis: 640, top: 52, step: 20, height: 13, doubling: 44 }
 
-/** Horizontal bars on one scale, each with its value beside it. */
-export const barsSvg = ({ groups, names, title }: BarChart): string => {
-  const max = Math.max(...groups.flatMap(({ values }) => values))
-  const groupHeight = names.length * bars.height + bars.groupGap
-  const bar = (colour: number, x: number, y: number, length: number, text: string): string =>
-    `<rect class="c${colour % colours.length}" x="${x}" y="${y}" width="${length}" height="${bars.height - 3}"/>` +
-    `<text x="${round(x + length + 6)}" y="${y + bars.height - 4}">${escaped(text)}</text>`
-  return svgOf(title, bars.top + groups.length * groupHeight, [
-    ...names.map((name, i) => bar(i, bars.left + i * bars.legendStep, 46, 12, name)),
-    ...groups.flatMap(({ label, values }, row) => {
-      const top = bars.top + row * groupHeight
-      const labelY = top + (names.length * bars.height) / 2 + 3
+/** Horizontal bars on a logarithmic scale: to the right of the axis for faster, and to the left for slower. */
+export const ratiosSvg = (title: string, groups: ReadonlyArray<RatioGroup>): string => {
+  const rows = groups.flatMap((group) => [{ label: group.label, ratio: undefined }, ...group.bars])
+  const bottom = bars.top + rows.length * bars.step
+  return svgOf(title, bottom + bars.step, [
+    `<line class="grid" x1="${bars.axis}" x2="${bars.axis}" y1="${bars.top}" y2="${bottom}"/>`,
+    ...rows.map(({ label, ratio }, row) => {
+      const top = bars.top + row * bars.step
+      const text = (x: number, attribute: string, content: string): string =>
+        `<text x="${round(x)}" y="${top + bars.height - 2}" ${attribute}>${escaped(content)}</text>`
+      if (ratio === undefined) return text(area.left, 'style="font-weight: 600"', label)
+      const isFaster = ratio >= 1
+      const factor = isFaster ? ratio : 1 / ratio
+      const length = round(Math.log2(factor) * bars.doubling)
+      const left = round(isFaster ? bars.axis : bars.axis - length)
+      const rounded = Number(factor.toPrecision(2))
+      const verdict = rounded === 1 ? "as fast" : `${rounded} times as ${isFaster ? "fast" : "slow"}`
       return [
-        `<text x="${bars.left - 10}" y="${labelY}" text-anchor="end">${escaped(label)}</text>`,
-        ...values.map((value, i) => {
-          const length = round((value / max) * (bars.right - bars.left))
-          return bar(i, bars.left, top + i * bars.height, length, value.toLocaleString("en-US"))
-        })
-      ]
+        text(bars.labelsEnd, 'text-anchor="end"', label),
+        `<rect class="c${isFaster ? 3 : 2}" x="${left}" y="${top}" width="${length}" height="${bars.height}"/>`,
+        isFaster
+          ? text(left + length + 6, 'text-anchor="start"', verdict)
+          : text(left - 6, 'text-anchor="end"', verdict)
+      ].join("")
     })
   ])
 }

@@ -27,6 +27,6 @@ test("the pages for users keep all their links, and other pages name the source 
 
 test("each picture is shown on a page", () => {
   const pictures = [...new Bun.Glob("*").scanSync(join(folder, "docs/pictures"))]
-  expect(pictures).toContain("beside-tikv.svg")
+  expect(pictures).toContain("speed-ratios.svg")
   expect(pictures.filter((name) => !pages.some((page) => read(page).includes(`pictures/${name})`)))).toEqual([])
 })
