@@ -4,7 +4,7 @@ import { ratiosSvg } from "../src/plot.ts"
 import { chartPath, pagePath, ratioChart, ratiosOf } from "../src/ratioChart.ts"
 
 const pageWith = (...rows: Array<string>) =>
-  `Text.\n\n| calls | TiKV | ReefKV on SQLite | ReefKV on RocksDB |\n| --- | --- | --- | --- |\n${rows.join("\n")}\n\nText.`
+  `| calls of another kind | TiKV |\n\n| calls | TiKV | ReefKV on SQLite | ReefKV on RocksDB |\n| --- | --- | --- | --- |\n${rows.join("\n")}\n\nText.`
 const comparing = (...rows: Array<string>) => ({ label: "", table: "calls", peer: "TiKV", rows })
 
 test("the picture in the manual shows the figures of its tables", () => {

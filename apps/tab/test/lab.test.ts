@@ -131,6 +131,8 @@ test("a link keeps the seed, what was done and the moment", () => {
 test("a mistake in a link is named, and not replaced by a default", () => {
   const errorOf = (search: string) => linkTargetOf(search).error
   expect(errorOf("?run=mix&seed=abc")).toBe('"seed" must be a whole number, but is "abc".')
+  expect(errorOf("?stores=abc")).toContain('"stores" must be')
+  expect(linkTargetOf("")).toMatchObject({ recipe: { seed: 1, stores: 3 }, plays: true })
   expect(errorOf("?at=-1")).toContain('"at" must be')
   expect(errorOf("?stores=7")).toBe("A cluster can have 1 to 6 stores, not 7.")
   expect(errorOf("?stores=0")).toContain("not 0")
